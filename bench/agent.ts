@@ -60,7 +60,8 @@ export const agent: Bench = {
 
 async function measure(phase: string, pid: number, windows: number, report: BenchReport): Promise<void> {
   for (let n = 0; n < windows; n++) {
-    const [before, startedAt] = [readUsage(pid), performance.now()]
+    const before = readUsage(pid)
+    const startedAt = performance.now()
     let peakBytes = before.residentBytes
     let after: ProcessUsage = before
     while (performance.now() - startedAt < WINDOW_S * 1000) {

@@ -79,7 +79,8 @@ export async function runSyntheticNodes(json: string): Promise<number> {
 
 /** Reads only each line's first letter, so that counting takes little of the CPU time being measured. */
 function countRowChanges(payload: string): number {
-  let [count, start] = [0, 0]
+  let count = 0
+  let start = 0
   do {
     if ('PDS'.includes(payload[start]!)) count++
     start = payload.indexOf('\n', start) + 1

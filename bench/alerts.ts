@@ -79,7 +79,8 @@ async function measure(rig: Rig, { parts, minutes = 2, trials = 2 }: BenchOption
   ])
   const measureCpu = async (label: string, durationMs: number) => {
     if (!isSelected('cpu')) return 0
-    const [readCpu, readThreads] = [startCpuMeter(pids), startThreadMeter(netqd)]
+    const readCpu = startCpuMeter(pids)
+    const readThreads = startThreadMeter(netqd)
     await delay(durationMs)
     const used = readCpu()
     report.note(`CPU ${label}: ${formatCpuUsage(used)}; threads of netqd: ${formatCpuUsage(readThreads())}`)
@@ -192,7 +193,8 @@ async function generateChurn({ writer, clos }: Rig, isRunning: () => boolean): P
   for (let tick = 0; isRunning(); tick++) {
     const n = tick >> 1
     const host = leaves[100 + (n % (leaves.length - 100))]!
-    const [macAddress, ip] = ['02:0f:00:00:00:01', `10.200.${(n >> 8) & 255}.${n & 255}`]
+    const macAddress = '02:0f:00:00:00:01'
+    const ip = `10.200.${(n >> 8) & 255}.${n & 255}`
     const workload: [string, Row][] = [
       ['mac', { macAddress, vlan: 100, bridge: 'bridge', egressPort: 'swp1' }],
       ['route', { vrf: 'red', prefix: `${ip}/32`, type: 'unicast', nexthops: ['vlan100'], metric: 20 }],

@@ -64,7 +64,8 @@ export const bgpLatency: Bench = {
 /** Starts a bgpd without zebra on 192.0.2.<id>. */
 async function startBgpd(inside: readonly string[], id: number, peerId: number) {
   const directory = mkdtempSync('/tmp/netq-bgpd-')
-  const [router, neighbor] = [`router bgp 6500${id}`, `neighbor 192.0.2.${peerId}`]
+  const router = `router bgp 6500${id}`
+  const neighbor = `neighbor 192.0.2.${peerId}`
   const settings = [`remote-as 6500${peerId}`, `update-source 192.0.2.${id}`, 'timers connect 1']
   const lines = [router, `bgp router-id 192.0.2.${id}`, ...settings.map((text) => `${neighbor} ${text}`)]
   writeFileSync(join(directory, 'bgpd.conf'), `${lines.join('\n')}\n`)

@@ -12,7 +12,8 @@ import { seedStore } from './seed-store.ts'
 const LIMITS = { maxBytes: 2 ** 26 }
 /** Checks that do not apply to this network. */
 const NOT_APPLICABLE = ['ospf', 'isis', 'rip', 'bfd', 'clag', 'vrrp', 'tunnels', 'license', 'topology', 'own']
-const [ALL, TRACE] = ['netq check all', 'netq trace, through a tunnel over five stages']
+const ALL = 'netq check all'
+const TRACE = 'netq trace, through a tunnel over five stages'
 
 export const checks: Bench = {
   usage: '  checks [trials]       all checks, and traces, of a Clos network of 1,000 nodes with EVPN',
@@ -26,7 +27,8 @@ export const checks: Bench = {
       const netqd = readPid(server!, 'netqd')
       /** Records a query's latency and its CPU time in netqd, which is less sensitive to other load. */
       const timed = async (label: string, query: string, args: QueryRequest['args'] = {}) => {
-        const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+        const startedAt = performance.now()
+        const before = readUsage(netqd).cpuSeconds
         const response = await sendQuery(server!, { question: query, args: { ...args, json: true } })
         report.add(label, 'ms', performance.now() - startedAt)
         report.add(`${label}, netqd CPU`, 'ms', 1000 * (readUsage(netqd).cpuSeconds - before))
@@ -34,7 +36,8 @@ export const checks: Bench = {
       }
       // The first check starts the worker thread.
       await sendQuery(server!, { question: checkSpecs.agents.name, args: { json: true } })
-      const [first, last] = [clos.leaves[0]!, clos.leaves.length - 1]
+      const first = clos.leaves[0]!
+      const last = clos.leaves.length - 1
       const traceArgs = { ip: clos.getHostAddress(last), source: first.name, vrf: 'red' }
       for (let n = 0; n < trials; n++) {
         const { verdict, pathCount, paths } = await timed(TRACE, 'trace', traceArgs)

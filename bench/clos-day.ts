@@ -9,7 +9,8 @@ const FLAPS_PER_PATH_FLAP = 50
 const FLAP_MS = 40_000
 const PER_LEAF = { accessFlaps: 10, agedEntries: 200 }
 const AGENT_RESTARTS = 20
-const [BLACKHOLES, BLACKHOLE_MS] = [3, 2000]
+const BLACKHOLES = 3
+const BLACKHOLE_MS = 2000
 
 /** The intervals between the first and the last leaf, besides those in which the path works. */
 export const EXPECTED_INTERVALS = { dropped: BLACKHOLES, changed: UPLINK_FLAPS / FLAPS_PER_PATH_FLAP }

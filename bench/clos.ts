@@ -205,7 +205,8 @@ export class Clos {
     const inPod = this.leaves.slice(pod * leavesPerPod, (pod + 1) * leavesPerPod)
     const vlans = Array.from({ length: this.shape.vlans }, (_, i) => 100 + i)
     const all = [...vlans, 500].map(String)
-    const [vrf, vtep] = ['red', loopback(node)]
+    const vrf = 'red'
+    const vtep = loopback(node)
     const others = inPod.filter((one) => one !== node).map(loopback)
     const vniOf = (vlan: number) => 10_000 * (pod + 1) + vlan
     const svi = (vlan: number, macAddress: string) =>

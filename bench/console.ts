@@ -18,8 +18,10 @@ import { ALERT_COUNT, seedOverviewNetwork } from './overview-network.ts'
 import { type Bench, type BenchReport, printProgress } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
-const [HOSTS, MACS] = [50, 1000]
-const [VIEW, FRAME] = ['50,000 rows, time to render', '50,000 rows, scroll frame time']
+const HOSTS = 50
+const MACS = 1000
+const VIEW = '50,000 rows, time to render'
+const FRAME = '50,000 rows, scroll frame time'
 const DRAWN = '280 nodes, time to render'
 const OVERVIEW = 'overview of 1,000 nodes, time to complete'
 const COLD_OVERVIEW = `${OVERVIEW}, first after a start of netqd`
@@ -28,7 +30,8 @@ const COLD_TRIALS = 3
 const STARTUP_TIMEOUT_MS = 120_000
 const CORRECT = 'master killed, until a console is correct'
 /** Frames per scroll and pixels per frame; faster than reading speed. */
-const [FRAMES, STEP] = [200, 300]
+const FRAMES = 200
+const STEP = 300
 
 export const consoles: Bench = {
   usage: `  console [overview] [rows] [nodes] [killed] [trials]

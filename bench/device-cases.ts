@@ -125,11 +125,9 @@ function compareHardware(
 const scores: { measure: string; name: string; isMet: boolean }[] = []
 for (const file of process.argv.slice(2))
   for (const item of [JSON.parse(gunzipSync(readFileSync(file)).toString())].flat() as DeviceCase[]) {
-    const [{ name, devices, upstream }, network, polls] = [
-      item,
-      new FakeNetwork(),
-      new Map<string, PollResult[]>(),
-    ]
+    const { name, devices, upstream } = item
+    const network = new FakeNetwork()
+    const polls = new Map<string, PollResult[]>()
     for (const [hostname, device] of Object.entries(devices))
       polls.set(hostname, await addPolledNode(network, hostname, device.os, openSession(device)))
     const unmet = await listUnmet(item, network, polls.get('dev') ?? [])

@@ -18,7 +18,8 @@ import type { Bench, BenchOptions, BenchReport } from './report.ts'
 
 const PREFIX = `nqb-${process.pid}-`
 const TAKEOVER_DEVICES = 12
-const [TARGET_DEVICES, PORTS] = [500, 55]
+const TARGET_DEVICES = 500
+const PORTS = 55
 /** snmpd needs twice the poller's CPU time, so two cores cannot serve the target's number. */
 const LOAD_DEVICES = 50
 /** Each serves its share of the devices, at as many addresses. */

@@ -252,7 +252,8 @@ async function compareTrials(
       ),
     )
   })
-  const [median, otherMedian] = [report.quantile(mode.name, 0.5)!, report.quantile(otherName, 0.5)!]
+  const median = report.quantile(mode.name, 0.5)!
+  const otherMedian = report.quantile(otherName, 0.5)!
   report.note(`${mode.name}, median: ${median} ms, and ${otherMedian} ms with ${commit}`)
   report.target(`${mode.name}, ratio of the medians`, median / otherMedian, MAX_MEDIAN_RATIO, 'x')
 }

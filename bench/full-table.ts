@@ -39,7 +39,8 @@ export const fullTable: Bench = {
       const startedAt = performance.now()
       await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
         for (let i = 3; !(await isComplete()); i++) {
-          const [address, added] = [`10.200.${i >> 8}.${i & 255}`, performance.now()]
+          const address = `10.200.${i >> 8}.${i & 255}`
+          const added = performance.now()
           await ip([`neigh add ${address} lladdr 02:00:00:00:00:02 dev swp1`])
           const isReported = async () =>
             (await redis.hvals(keys.state('neighbor', HOST))).some((row) => row.includes(`"${address}"`))

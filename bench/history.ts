@@ -14,7 +14,8 @@ import { DAYS, measurePlainTable, writeMonth } from './synthetic-history.ts'
 const CHANGES_PER_HOST = 10_000
 /** Time for netq-history to compact the backlog and for Node to release memory. */
 const IDLE_WAIT_MS = 90_000
-const [IDLE_RSS, PEAK_RSS] = ['netq-history idle RSS after the load', 'netq-history peak RSS']
+const IDLE_RSS = 'netq-history idle RSS after the load'
+const PEAK_RSS = 'netq-history peak RSS'
 
 export const history: Bench = {
   usage:

@@ -34,7 +34,8 @@ export const impact: Bench = {
       const { server, writer } = seeded
       const netqd = readPid(server, 'netqd')
       const time = async (label: string, request: QueryRequest) => {
-        const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+        const startedAt = performance.now()
+        const before = readUsage(netqd).cpuSeconds
         const response = await sendQuery(server, { ...request, args: { ...request.args, json: true } })
         report.add(label, 'ms', performance.now() - startedAt)
         report.add(`${label}, netqd CPU`, 'ms', 1000 * (readUsage(netqd).cpuSeconds - before))

@@ -35,7 +35,8 @@ export const ingest: Bench = {
         await redis.call('ACL', 'SETUSER', 'bench', 'on', 'nopass', '~bench:*', '-@all', '+xadd')
         for (const size of selectBatchSizes(parts)) {
           const name = `changes/s, ${size} per batch`
-          let [bytes, replayed] = [0, 0]
+          let bytes = 0
+          let replayed = 0
           for (let n = 0; n < trials; n++) {
             const folder = `${cluster.folder}/${size}-${n}`
             const spec = {
@@ -101,7 +102,9 @@ export async function measureRate(agents: readonly AgentGroup[], servers: Readon
   )
   await delay(TRIAL_S * 1000)
   const usage = used()
-  let [rate, changes, bytes] = [0, 0, 0]
+  let rate = 0
+  let changes = 0
+  let bytes = 0
   for (const [i, { report }] of agents.entries()) {
     const from = before[i]!
     const seconds = (report!.time - from.time) / 1000

@@ -18,7 +18,8 @@ const MINUTE_MS = 60_000
 /** The routes that every leaf lost half an hour ago. */
 const WITHDRAWN_PREFIXES = Array.from({ length: 20 }, (_, i) => `198.18.${i}.0/24`)
 const KNOWN_PREFIX = `${getExternalSubnet(SHAPE.externalPrefixes - 1)}.0/24`
-const [ALL, COUNT] = ['netq check all', 'netq query: count of all routes']
+const ALL = 'netq check all'
+const COUNT = 'netq query: count of all routes'
 
 type Response = Record<string, unknown>
 
@@ -54,7 +55,8 @@ export const largeAnalysis: Bench = {
       const measure = async (analyses: readonly Analysis[]) => {
         for (const { label, question, args, select, expected } of analyses) {
           for (let n = 0; n < trials; n++) {
-            const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+            const startedAt = performance.now()
+            const before = readUsage(netqd).cpuSeconds
             const response = await sendQuery(server, { question, args: { ...args, json: true } })
             const { cpuSeconds, residentBytes, peakResidentBytes } = readUsage(netqd)
             const usage = `(${(cpuSeconds - before).toFixed(1)} s CPU, ${residentBytes >> 20} MiB, peak ${peakResidentBytes >> 20} MiB)`

@@ -22,7 +22,8 @@ import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
 const QUERY_TIMEOUT_MS = 120_000
-const [TARGET_MS, FIRST_LOOKUP_TARGET_MS] = [300, 2000]
+const TARGET_MS = 300
+const FIRST_LOOKUP_TARGET_MS = 2000
 const INDEXING_QUIET_MS = 6000
 const WRITE_INTERVAL_MS = 5
 /** An IPv6 route flaps on this leaf throughout, which leaves the results of the IPv4 queries unchanged. */
@@ -116,7 +117,8 @@ async function measureBackgroundIndexing(run: Run, redis: Redis): Promise<void> 
   await restartNetqd(run.server)
   const countScans = async () => /cmdstat_hscan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1]
   const startedAt = performance.now()
-  let [scans, lastScanAt] = [await countScans(), startedAt]
+  let scans = await countScans()
+  let lastScanAt = startedAt
   while (performance.now() - lastScanAt < INDEXING_QUIET_MS) {
     await delay(200)
     const current = await countScans()
@@ -231,7 +233,8 @@ async function timeCommand(
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const closed = once(child, 'close')
-  let [found, tail] = [0, '']
+  let found = 0
+  let tail = ''
   for await (const chunk of child.stdout.setEncoding('latin1')) {
     const text = tail + chunk
     for (let at = text.indexOf(marker); at >= 0; at = text.indexOf(marker, at + 1)) found++

@@ -41,11 +41,13 @@ export const outages: Bench = {
 
 /** Each is a leaf that loses all others. It is written at its start, with its cause and at its end. */
 function writeOutages(path: string, hosts: number, now: number): number {
-  const [file, { host, table }] = [new HistoryDb(path), OUTAGE_SERIES]
+  const file = new HistoryDb(path)
+  const { host, table } = OUTAGE_SERIES
   const all = toNodeList(Array.from({ length: hosts }, (_, i) => `leaf${i + 1}`))
   const count = DAYS * OUTAGES_PER_DAY - 1
   for (let n = count; n > 0; n--) {
-    const [time, hostname] = [now - n * INTERVAL_MS, all.names[n % hosts]!]
+    const time = now - n * INTERVAL_MS
+    const hostname = all.names[n % hosts]!
     const leaf = toNodeList([hostname])
     const begun: Outage = toOutageRow({
       id: Math.floor(time / 1000).toString(36),

@@ -90,12 +90,11 @@ async function reportAddresses(master: string, host: string, addresses: readonly
 
 /** Returns the CPU use of the agent and its children, in percent of a core. */
 async function measure(phase: string, pid: number, minutes: number, report: BenchReport): Promise<number> {
-  const [cpuBefore, sentBefore, startedAt] = [
-    readTreeCpuSeconds(pid),
-    countEchoRequests(pid),
-    performance.now(),
-  ]
-  let [sent, peak] = [sentBefore, 0]
+  const cpuBefore = readTreeCpuSeconds(pid)
+  const sentBefore = countEchoRequests(pid)
+  const startedAt = performance.now()
+  let sent = sentBefore
+  let peak = 0
   while (performance.now() - startedAt < minutes * 60_000) {
     await delay(1000)
     const previous = sent

@@ -16,7 +16,9 @@ const SESSIONS_PER_HOST = 8
 const QUERY_PAUSE_MS = 20
 const MAX_SETTLE_SECONDS = 30
 const QUIET_CORES = 0.1
-const [SCRAPE, IDLE, BUSY] = ['scrape', 'show interfaces, idle', 'show interfaces, during scrapes']
+const SCRAPE = 'scrape'
+const IDLE = 'show interfaces, idle'
+const BUSY = 'show interfaces, during scrapes'
 
 export const prometheus: Bench = {
   usage: '  prometheus [trials] [--agents N]   scrapes of 1,000 nodes with 64 ports, and queries meanwhile',
@@ -42,7 +44,8 @@ export const prometheus: Bench = {
       await waitUntilQuiet(netqd, report)
       for (let n = 0; n < trials; n++) {
         await seedCounters(server, hosts)
-        const [aloneAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+        const aloneAt = performance.now()
+        const before = readUsage(netqd).cpuSeconds
         await scrape(server, token)
         report.addQuietly('scrape without queries', 'ms', performance.now() - aloneAt)
         // This includes the garbage collection that follows a scrape.

@@ -79,10 +79,8 @@ function parseRoute(entry: string): Row[] {
 }
 
 function parseNeighbor(entry: string): Row {
-  const [peerPortId, peerPortDescription] = [
-    findAfter(entry, 'PortID: +\\S+'),
-    findAfter(entry, 'PortDescr:'),
-  ]
+  const peerPortId = findAfter(entry, 'PortID: +\\S+')
+  const peerPortDescription = findAfter(entry, 'PortDescr:')
   return {
     interface: findAfter(entry, 'Interface:')!.replace(',', ''),
     peerHostname: findAfter(entry, 'SysName:'),

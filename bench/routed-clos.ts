@@ -50,7 +50,10 @@ interface Host {
 }
 
 const SPINES_PER_POD = 4
-const [VLAN, SVI, HOST_PORT, HOST_MTU] = [100, 'vlan100', 'eth0', 9000]
+const VLAN = 100
+const SVI = 'vlan100'
+const HOST_PORT = 'eth0'
+const HOST_MTU = 9000
 const vrf = 'default'
 
 const SERVICE_PORTS = [80, 443, 2049, 3306, 5432, 5672, 6379, 8080, 9092, 9200]
@@ -232,7 +235,8 @@ export class RoutedClos {
   private listSwitchRows(node: ClosNode): TableRow[] {
     const families = this.isDualStack ? ['ipv4Unicast', 'ipv6Unicast'] : ['ipv4Unicast']
     const uplinks = [...node.cables].flatMap(([port, { node: peer, port: peerPort }]): TableRow[] => {
-      const [localAddress, peerAddress] = [linkLocal(node, port), linkLocal(peer, peerPort)]
+      const localAddress = linkLocal(node, port)
+      const peerAddress = linkLocal(peer, peerPort)
       const session = { vrf, peerName: port }
       return [
         ...listLinkRows(portRow(port, { macAddress: portMac(node, port) }), ROUTER_SETTINGS),
@@ -292,7 +296,8 @@ const BRIDGE_PORT_SETTINGS: Row = {
 
 /** A leaf's bridge, with its SVI and the ports of its hosts. */
 function listBridgeRows(leaf: ClosNode, hosts: readonly Host[]): TableRow[] {
-  const [vlans, macAddress] = [[String(VLAN)], sviMac(leaf)]
+  const vlans = [String(VLAN)]
+  const macAddress = sviMac(leaf)
   const members = hosts.map(({ number }) => `swp${number}`)
   const toMac = (mac: string, egressPort: string, origin: boolean): TableRow => [
     'mac',

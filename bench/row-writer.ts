@@ -30,7 +30,9 @@ export class RowWriter {
   /** Adds, replaces or deletes a row. */
   async write(host: string, table: string, old: Row | undefined, row: Row | undefined): Promise<void> {
     const { redis, keys } = this.store
-    const [key, json, now] = [formatRowKey(findTable(table)!, (old ?? row)!), JSON.stringify(row), Date.now()]
+    const key = formatRowKey(findTable(table)!, (old ?? row)!)
+    const json = JSON.stringify(row)
+    const now = Date.now()
     const seq = (this.sequences.get(host) ?? 1) + 1
     this.sequences.set(host, seq)
     const line = row ? batchLineEncoders.put(table, key, json) : batchLineEncoders.delete(table, key)

@@ -76,7 +76,8 @@ async function measureLoad(
   }
   const used = startCpuMeter(pids)
   const agentCpu = startCpuMeter(new Map(agents.map(({ pid }, i) => [`process ${i + 1}`, pid])))
-  const [before, startedAt] = [sumReports(agents, 'acknowledged'), Date.now()]
+  const before = sumReports(agents, 'acknowledged')
+  const startedAt = Date.now()
   for (const end = startedAt + minutes * 60_000; Date.now() < end; ) {
     await delay(Math.min(10_000, end - Date.now()))
     const behind = sumReports(agents, 'made') - sumReports(agents, 'acknowledged')

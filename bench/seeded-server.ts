@@ -109,7 +109,8 @@ function formatMemory(server: LabServer): string {
 /** Starts polling the checks. @returns the seconds until every check has a verdict */
 export async function startChecks({ server, source, report }: SeededServer): Promise<number> {
   const readCpuSeconds = () => readUsage(readPid(server, 'netqd')).cpuSeconds
-  const [startedAt, secondsBefore] = [performance.now(), readCpuSeconds()]
+  const startedAt = performance.now()
+  const secondsBefore = readCpuSeconds()
   source.start([])
   const isComplete = () => source.listResults().length > 0 && source.listPendingChecks().length === 0
   await until('every check has run', isComplete, STARTUP_TIMEOUT_MS)

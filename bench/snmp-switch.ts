@@ -7,7 +7,10 @@ export const SWITCH_ROWS = { link: 55, lldp: 55, bgp: 8, vlan: 10, mac: 200, nei
 const MIB_2 = '1.3.6.1.2.1'
 const CISCO = '1.3.6.1.4.1.9.9'
 const LLDP = '1.0.8802.1.1.2.1'
-const [COUNTER32, GAUGE, TICKS, COUNTER64] = [0x41, 0x42, 0x43, 0x46]
+const COUNTER32 = 0x41
+const GAUGE = 0x42
+const TICKS = 0x43
+const COUNTER64 = 0x46
 
 const encodeMac = (n: number) => encodeString(Buffer.from([2, 0, 0, 0, n >> 8, n & 0xff]))
 const encodeValue = (value: number | string | Buffer) =>

@@ -14,7 +14,8 @@ const flows = new SocketSummary()
 // The worst case: the host keeps retransmitting, and every target is monitored.
 const retransmissions = new RetransmissionSummary(undefined, () => performance.now())
 const isMonitored = () => true
-const [cpuBefore, bytesBefore] = [process.cpuUsage(), process.memoryUsage.rss()]
+const cpuBefore = process.cpuUsage()
+const bytesBefore = process.memoryUsage.rss()
 let addedBytes = 0
 for (let trial = 0; trial < trials; trial++) {
   await (isForFlows ? flows.sample([]) : retransmissions.sample(isMonitored))

@@ -68,7 +68,8 @@ async function expectNoFailover(
   report: BenchReport,
   disturb: () => Promise<void>,
 ): Promise<void> {
-  const [before, startedAt] = [await countFailovers(cluster.servers[0]!), Date.now()]
+  const before = await countFailovers(cluster.servers[0]!)
+  const startedAt = Date.now()
   await disturb()
   await waitUntilHealthy(cluster)
   const failovers = (await countFailovers(cluster.servers[0]!)) - before

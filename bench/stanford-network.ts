@@ -62,7 +62,8 @@ export class StanfordNetwork {
 
   /** Returns the rows of a router by table, apart from the routes of the updates. */
   listRows(router: string): Record<string, Row[]> {
-    const [links, ports] = [this.links.get(router)!, this.listPorts(router)]
+    const links = this.links.get(router)!
+    const ports = this.listPorts(router)
     const up = { state: 'up', adminState: 'up', vrf: 'default', mtu: 1500, master: null, parent: null }
     const toLink = (name: string, type: string) => ({
       ...up,

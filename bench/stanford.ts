@@ -78,7 +78,8 @@ export const stanford: Bench = {
     const directory = resolve(process.env.INIT_CWD ?? '.', checkout, DATA_SET)
     if (!existsSync(directory)) throw new Error(`${directory} does not exist. Name a checkout of apkeep`)
     const network = new StanfordNetwork(directory)
-    const [store, model] = [new FakeStore(network), new NetworkModel()]
+    const store = new FakeStore(network)
+    const model = new NetworkModel()
     const reader = store as unknown as StoreReader
     const classes = listClasses(network.updates)
     const loops = new Map<string, Set<string>>()
@@ -86,7 +87,8 @@ export const stanford: Bench = {
       const { router: hostname, isAdded, range } = update
       const startedAt = performance.now()
       for (const row of network.toRoutes(update)) {
-        const [key, stored] = [formatRowKey(routeTable, row), toStored(hostname, row)]
+        const key = formatRowKey(routeTable, row)
+        const stored = toStored(hostname, row)
         if (isAdded) store.routes.get(hostname)!.set(key, stored)
         else store.routes.get(hostname)!.delete(key)
         model.apply(hostname, routeTable.name, key, () => (isAdded ? stored : undefined))

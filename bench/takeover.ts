@@ -60,7 +60,8 @@ export const takeover: Bench = {
     withFormedCluster(async (cluster) => {
       const chosen = TRIALS.filter(({ label }) => parts.length === 0 || parts.includes(label))
       if (chosen.length < parts.length) throw new Error('the parts are dead-switch and blackhole')
-      const [clos, { received, command, close }] = [new Clos(), await startAlertWebhook()]
+      const clos = new Clos()
+      const { received, command, close } = await startAlertWebhook()
       await seedStore(await cluster.master(), clos.generateTables())
       await waitUntilHealthy(cluster, TIMEOUT_MS)
       for (const server of cluster.servers) {
@@ -95,7 +96,8 @@ async function runTrial(
   )
   report.note(`netqd on the replicas: ${sizes.join(' and ')} MiB`)
   await pauseRandomly()
-  const [startedAt, since] = [performance.now(), new Date().toISOString()]
+  const startedAt = performance.now()
+  const since = new Date().toISOString()
   await lost.kill()
   // The agents would hold the changes until there is a master.
   const { server, writer } = await connectToSuccessor(survivors)

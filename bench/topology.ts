@@ -18,7 +18,8 @@ const SAMPLE_INTERVAL_SECONDS = 15
 const PROBES_PER_NODE = 20
 /** The first port of every hundredth host has receive errors. */
 const FAULTY_HOST_STEP = 100
-const [FIRST, POLLED] = ['summary, first query', `summary, while ${CONSOLES} consoles poll`]
+const FIRST = 'summary, first query'
+const POLLED = `summary, while ${CONSOLES} consoles poll`
 
 export const topology: Bench = {
   usage:

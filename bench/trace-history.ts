@@ -14,7 +14,8 @@ export const traceHistory: Bench = {
     await withCluster(async (cluster) => {
       const server = cluster.servers[0]!
       await server.start()
-      const [clos, end] = [new Clos(), Date.now()]
+      const clos = new Clos()
+      const end = Date.now()
       report.note(`${writeDay(server.paths.history, clos, end)} changes on ${clos.hostnames.length} nodes`)
       const args = {
         ip: clos.getHostAddress(clos.leaves.length - 1),
@@ -25,7 +26,8 @@ export const traceHistory: Bench = {
       } as const
       const netqd = readPid(server, 'netqd')
       for (let n = 0; n < trials; n++) {
-        const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+        const startedAt = performance.now()
+        const before = readUsage(netqd).cpuSeconds
         const intervals = (await sendQuery(server, { question: 'trace-history', args }))
           .intervals as IntervalRecord[]
         report.add(LABEL, 'ms', performance.now() - startedAt)

@@ -107,7 +107,8 @@ async function buildDeb(
     normalize(staging, time)
     mkdirSync(dirname(file), { recursive: true })
     // Compression takes most of the time, and each run of the machines tier asks for the packages.
-    const [stamp, digest] = [join(root, 'dist', `.${name}-${arch}-built-from`), hashTree(staging)]
+    const stamp = join(root, 'dist', `.${name}-${arch}-built-from`)
+    const digest = hashTree(staging)
     const describeBuild = () => `${digest} ${md5(file)}`
     if (existsSync(file) && existsSync(stamp) && readFileSync(stamp, 'utf8') === describeBuild()) return
     // Another test run may be installing the previous file.

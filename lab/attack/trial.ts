@@ -100,7 +100,8 @@ async function measureAttack(
       connection.disconnect()
     }
   }
-  let [lastConnectedAt, refusedMs] = [performance.now(), 0]
+  let lastConnectedAt = performance.now()
+  let refusedMs = 0
   const connecting = (async () => {
     while (!finished) {
       const finder = new MasterFinder(cluster.addresses, REDIS_PORT)

@@ -45,11 +45,9 @@ const folder = findDemoDirectory(process.env)
 const program = join(BUNDLE_DIR, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
 const targetsFile = join(folder, 'places.json')
-const [checkFolder, recordedFolder, haFolder] = [
-  chooseScratchDirectory(folder, 'check'),
-  chooseScratchDirectory(folder, 'rec'),
-  chooseScratchDirectory(folder, 'ha'),
-]
+const checkFolder = chooseScratchDirectory(folder, 'check')
+const recordedFolder = chooseScratchDirectory(folder, 'rec')
+const haFolder = chooseScratchDirectory(folder, 'ha')
 /** The path in the README. It is a symlink if `haFolder` had to be elsewhere. */
 const haLink = join(folder, 'ha')
 const REPLAY_MODES = ['--ha', '--recorded']
@@ -292,7 +290,8 @@ function waitForChecks(cluster: LabCluster): Promise<void> {
 }
 
 function formatFabricHints(commands: { on: string; fault: string }): string {
-  const [on, fault] = [formatPath(commands.on), formatPath(commands.fault)]
+  const on = formatPath(commands.on)
+  const fault = formatPath(commands.fault)
   return [
     formatHints('Look around:', [
       [`${netq} check all`, 'validate the network and the servers'],

@@ -33,7 +33,9 @@ export async function checkRestore(cluster: LabCluster, progress: Progress): Pro
       changesPerSecond: CHANGES_PER_SECOND,
       history,
     })
-  const [running, stopped, added] = [createAgent('running'), createAgent('stopped'), createAgent('added')]
+  const running = createAgent('running')
+  const stopped = createAgent('stopped')
+  const added = createAgent('added')
   try {
     const backup = await progress.step(`netq config ts backup, on ${SERVER}`, async () => {
       for (const { agent } of [running, stopped]) agent.start()

@@ -12,7 +12,8 @@ interface ProbeRow {
 }
 
 /** Longer than a probe period, and than the time that a new assignment takes to show results. */
-const [PERIOD_MS, ASSIGNMENT_MS] = [3000, 18_000]
+const PERIOD_MS = 3000
+const ASSIGNMENT_MS = 18_000
 const TIMEOUT_MS = 120_000
 
 /** Agents that start afterward probe at once; running ones do from their next heartbeat. */
@@ -28,7 +29,8 @@ export async function readProbeRows(netq: NetqRunner): Promise<ProbeRow[]> {
 /** Waits until the probe results have settled. A fault before a pair's first reply would leave it unknown. */
 export async function waitForProbes(topology: Topology, netq: NetqRunner): Promise<void> {
   const nodes = topology.nodes.filter(({ isPolled }) => !isPolled)
-  let [previous, changedAt] = ['', 0]
+  let previous = ''
+  let changedAt = 0
   const hasSettled = async () => {
     const rows = await readProbeRows(netq)
     const text = rows.map(({ source, target, state }) => `${source} ${target} ${state}`).join()

@@ -140,7 +140,8 @@ async function runOutages(
   const passed = results.filter(({ problems }) => problems.length === 0)
   const duplicates = results.reduce((sum, result) => sum + result.duplicates, 0)
   const times = results.map(({ firedMs: [ms = Infinity] }) => ms / 1000).sort((a, b) => a - b)
-  const [median, slowest] = [times[times.length >> 1]!.toFixed(1), times.at(-1)!.toFixed(1)]
+  const median = times[times.length >> 1]!.toFixed(1)
+  const slowest = times.at(-1)!.toFixed(1)
   print(
     `Of ${outages.length} outages, ${results.length} ran and ${passed.length} passed. The webhook was told after a median of ${median} s, and at most ${slowest} s. Duplicate deliveries: ${duplicates}.`,
   )

@@ -27,7 +27,8 @@ export function judgeNotifications(
     const own = distinct.filter(({ receiver }) => receiver === name)
     const firings = own.filter(({ isResolution }) => !isResolution)
     const resolutions = own.filter(({ isResolution }) => isResolution)
-    const [[firing], [resolution]] = [firings, resolutions]
+    const [firing] = firings
+    const [resolution] = resolutions
     const firedMs = firing && firing.receivedAt - startedAt
     const resolvedMs = resolution && resolution.receivedAt - healedAt
     const problems = [

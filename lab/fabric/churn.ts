@@ -35,7 +35,8 @@ const MAX_ACTIVE_CHANGES = 12
 const MAX_CHANGE_AGE_MS = 45_000
 const CHANGE_INTERVAL_MS = 1000
 /** Last octets that no node of the scenario has. */
-const [FIRST_OCTET, OCTETS] = [150, 100]
+const FIRST_OCTET = 150
+const OCTETS = 100
 
 /**
  * Changes a healthy fabric about once a second, and runs all checks after each change.
@@ -50,7 +51,8 @@ export async function churnFabric(
   { isBesideFaults = false } = {},
 ): Promise<{ readonly runs: number; readonly failures: number }> {
   const active: { readonly madeAt: number; undo(): Promise<unknown> }[] = []
-  let [runs, failures] = [0, 0]
+  let runs = 0
+  let failures = 0
   let previous: readonly string[] = []
   for (const endsAt = performance.now() + durationMs; performance.now() < endsAt; runs++) {
     const [role, create] = random.pick(CHANGES)

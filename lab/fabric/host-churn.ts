@@ -15,7 +15,8 @@ export const HOST_OFF_NOTICE = /^info .*leaf\d+ swp3\d is down/i
 
 /** Each leaf has a port for the host, and a namespace behind it. The host is on in at most one of them. */
 const toScripts = (n: number) => {
-  const [port, inside] = [`swp${30 + n}`, `ip netns exec host${n}`]
+  const port = `swp${30 + n}`
+  const inside = `ip netns exec host${n}`
   const mac = `02:77:00:00:00:0${n}`
   return {
     cable: `ip netns add host${n}

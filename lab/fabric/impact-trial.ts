@@ -137,7 +137,8 @@ export class ImpactTrial {
   private async listUnanswered(pairs: readonly Pair[]): Promise<Pair[]> {
     const bySource = Map.groupBy(pairs, ({ from, source }) => `${from} ${source}`)
     const lost = bySource.values().map(async (own) => {
-      const [{ from, source }, targets] = [own[0]!, own.map(({ destination }) => destination)]
+      const { from, source } = own[0]!
+      const targets = own.map(({ destination }) => destination)
       const { out } = await this.getNode(from).run('fping', '-a', '-r0', '-t500', '-S', source, ...targets)
       return own.filter(({ destination }) => !out.split(/\s+/).includes(destination))
     })

@@ -44,11 +44,9 @@ export async function measureOutages(
   }
   const countMet = (time: keyof OutageResult) =>
     results.filter((result) => Number(result[time]) <= DEADLINE_MS).length
-  const [failed, stopped, explained] = [
-    countMet('checkFailedMs'),
-    countMet('traceStoppedMs'),
-    countMet('explainedMs'),
-  ]
+  const failed = countMet('checkFailedMs')
+  const stopped = countMet('traceStoppedMs')
+  const explained = countMet('explainedMs')
   const summary = `Of ${selected.length} outages, check all failed on ${failed}, trace did not deliver ${stopped}, and explain named ${explained}.`
   if (Math.min(failed, stopped) < selected.length || explained < MIN_EXPLAINED_SHARE * selected.length)
     throw new Error(summary)

@@ -105,7 +105,8 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
   const selected = selectOutages(count, only, seed!)
   if (!selected || (selected.length === 0 && (killsMaster || hold !== undefined))) return undefined
   const holdMs = (hold ?? DEFAULT_HOLD_SECONDS) * 1000
-  const [pairs, hasWeek] = [pickPairs(new Random(seed!), pairCount), words.includes('--week')]
+  const pairs = pickPairs(new Random(seed!), pairCount)
+  const hasWeek = words.includes('--week')
   const alerts =
     selected.length + pairs.length > 0 || hasWeek || quietMinutes !== undefined
       ? {

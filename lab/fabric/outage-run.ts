@@ -94,8 +94,12 @@ export class OutageRunner {
   }
 
   private async observe(outage: Outage, startedAt: number): Promise<OutageResult> {
-    let [checkFailedMs, traceStoppedMs, explainedMs]: (number | undefined)[] = []
-    let [failedChecks, explanation, trace] = [[] as string[], '', '']
+    let checkFailedMs: number | undefined
+    let traceStoppedMs: number | undefined
+    let explainedMs: number | undefined
+    let failedChecks = [] as string[]
+    let explanation = ''
+    let trace = ''
     const getElapsedMs = () => performance.now() - startedAt
     while (
       getElapsedMs() < this.deadlineMs &&

@@ -19,10 +19,14 @@ export interface Outage extends NodeScripts {
 
 export const OUTAGE_SOURCE = 'server01'
 /** server03, behind leaf03 in the same VLAN; server04, in the other VLAN; and an address beyond exit01. */
-export const [SAME_SUBNET, OTHER_SUBNET, EXTERNAL] = ['172.16.10.103', '172.16.20.104', '203.0.113.1']
+export const SAME_SUBNET = '172.16.10.103'
+export const OTHER_SUBNET = '172.16.20.104'
+export const EXTERNAL = '203.0.113.1'
 const SOURCE_ADDRESS = '172.16.10.101'
 /** The VTEP addresses of leaf01, leaf02 and leaf03. */
-const [NEAR_VTEP, OTHER_VTEP, FAR_VTEP] = ['10.0.0.3', '10.0.0.4', '10.0.0.5']
+const NEAR_VTEP = '10.0.0.3'
+const OTHER_VTEP = '10.0.0.4'
+const FAR_VTEP = '10.0.0.5'
 const SPINES = 'spine01 spine02'
 
 type Scripts = readonly [begin: string, heal: string]

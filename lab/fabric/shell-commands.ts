@@ -31,7 +31,8 @@ export function installShellCommands(
   fabric: FabricNetwork,
   servers?: { readonly cluster: LabCluster; readonly network: LabNetwork },
 ): { on: string; fault: string } {
-  const [on, fault] = [join(folder, 'on'), join(folder, 'fault')]
+  const on = join(folder, 'on')
+  const fault = join(folder, 'fault')
   const path = `PATH=${checkout}/bin:${process.env.PATH}`
   mkdirSync(join(folder, 'enter'), { recursive: true })
   const enter = (name: string, argv: readonly string[]) =>

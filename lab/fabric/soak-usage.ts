@@ -94,7 +94,9 @@ export function assessUsage(samples: readonly UsageSample[]): { rows: string[][]
         const moments = [...Map.groupBy(within, ({ seconds }) => seconds).values()].map(findLargest)
         return Math.round(moments.sort((a, b) => a - b)[moments.length >> 1] ?? Number.NaN)
       })
-      const [third, last, largest] = [levels[2]!, levels[3]!, Math.round(findLargest(series))]
+      const third = levels[2]!
+      const last = levels[3]!
+      const largest = Math.round(findLargest(series))
       if (levels.some(Number.isNaN)) problems.push(`${subject} has no ${unit} for a quarter of the run`)
       else if (limit === undefined && last - third > Math.max(TOLERANCES[unit], third / 10))
         problems.push(`${subject} grew from ${third} to ${last} ${unit}`)

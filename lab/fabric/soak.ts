@@ -48,12 +48,15 @@ type Activity = readonly [name: string, pauseMs: number, run: (count: number) =>
 export async function runSoak(lab: AlertLab, minutes: number, seed: number): Promise<void> {
   const { fabric, cluster, network, receivers } = lab
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
-  const [first, random, durationMs] = [cluster.servers[0]!, new Random(seed), minutes * 60_000]
+  const first = cluster.servers[0]!
+  const random = new Random(seed)
+  const durationMs = minutes * 60_000
   await createFirstBackups(cluster)
   await prepareOutageRunner(fabric, netq)
   const token = (await expectSuccess(netq(...'config ts add api-token soak scope metrics'.split(' ')))).trim()
   const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
-  const [samples, samplesPath] = [[] as UsageSample[], join(tmpdir(), `netq-soak-${process.pid}.jsonl`)]
+  const samples = [] as UsageSample[]
+  const samplesPath = join(tmpdir(), `netq-soak-${process.pid}.jsonl`)
   const problems = await withConsole(cluster, async (page) => {
     await receivers.start(network, AGENTS_ADDRESS, netq)
     const startedAt = performance.now()
@@ -108,7 +111,8 @@ async function withConsole<T>(cluster: LabCluster, run: (page: Page) => Promise<
 
 /** Returns a problem if the activity fails too often to count as load. */
 async function repeat([name, pauseMs, run]: Activity, endsAt: number): Promise<string[]> {
-  let [count, failed] = [0, 0]
+  let count = 0
+  let failed = 0
   while (performance.now() + pauseMs < endsAt) {
     await delay(pauseMs)
     await run(count++).catch((error: unknown) => {

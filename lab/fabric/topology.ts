@@ -57,11 +57,9 @@ export function buildLeafSpine(sizes: FabricSizes): Topology {
     nodes.push(...added)
     return added.map(({ name }) => name)
   }
-  const [spines, leaves, exits] = [
-    add('spine', sizes.spines),
-    add('leaf', sizes.leaves),
-    add('exit', sizes.exits),
-  ]
+  const spines = add('spine', sizes.spines)
+  const leaves = add('leaf', sizes.leaves)
+  const exits = add('exit', sizes.exits)
   const pairs = leaves.flatMap((_, i) => (i % 2 === 0 ? [leaves.slice(i, i + 2)] : []))
   const end = (node: string, port: string): LinkEnd => ({ node, port })
   const cables: (readonly [LinkEnd, LinkEnd])[] = []

@@ -25,7 +25,8 @@ export interface FaultRunOptions {
 }
 
 /** At least one for each server. */
-const [MIN_DEVICES, MAX_DEVICES] = [3, 99]
+const MIN_DEVICES = 3
+const MAX_DEVICES = 99
 /** Fewer rounds may hold no write outage. */
 const MIN_COMPLETE_ROUNDS = HELD_ROTATION.length
 const NUMBER_OPTIONS = ['minutes', 'seed', 'round', 'rounds', 'devices', 'regression']
@@ -53,7 +54,8 @@ export function parseOptions(words: readonly string[]): FaultRunOptions | string
     episodes: 'all',
   }
   for (let i = 0; i < words.length; i += 2) {
-    const [name, text] = [/^--(\w+)$/.exec(words[i]!)?.[1] ?? '', words[i + 1]]
+    const name = /^--(\w+)$/.exec(words[i]!)?.[1] ?? ''
+    const text = words[i + 1]
     const reject = (wanted: string) => `--${name} needs ${wanted}, but got ${text ?? 'nothing'}.`
     if (NUMBER_OPTIONS.includes(name)) {
       const value = Number(text)

@@ -69,7 +69,8 @@ async function replay(path: string): Promise<number> {
 
 /** Scores the trials of an earlier run with the present code. */
 async function replayRun(path: string, hasFlows = false): Promise<number> {
-  const [tally, plans] = [new RunTally(), new Map<number, NetworkPlan>()]
+  const tally = new RunTally()
+  const plans = new Map<number, NetworkPlan>()
   for await (const line of createInterface(createReadStream(path))) {
     const trial = { ...(JSON.parse(line) as Trial), hasFlows }
     tally.add(trial, await replayTrial(trial, !plans.has(trial.plan.seed)))

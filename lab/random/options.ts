@@ -50,7 +50,8 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
   try {
     const { values } = parseArgs({ args, options })
     const readNumber = (name: keyof typeof RANGES, fallback: number) => {
-      const [value = String(fallback), [min, max]] = [values[name], RANGES[name]]
+      const value = values[name] ?? String(fallback)
+      const [min, max] = RANGES[name]
       if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value)
       throw new Error(`--${name} needs a number from ${min} to ${max}, but got "${value}"`)
     }

@@ -34,7 +34,8 @@ export function encodeOid(oid: string): Buffer {
 export function decodeElements(bytes: Buffer): BerElement[] {
   const elements: BerElement[] = []
   for (let at = 0; at < bytes.length; ) {
-    const [tag, first] = [bytes[at]!, bytes[at + 1]!]
+    const tag = bytes[at]!
+    const first = bytes[at + 1]!
     const lengthBytes = first < 0x80 ? 0 : first & 0x7f
     const start = at + 2 + lengthBytes
     at = start + (lengthBytes === 0 ? first : bytes.readUIntBE(at + 2, lengthBytes))

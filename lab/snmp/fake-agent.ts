@@ -40,11 +40,15 @@ export interface FakeAnswer {
 /** Returns what to send in place of the right answer. A buffer is sent as it is. */
 export type Misbehavior = (request: FakeRequest, right: FakeAnswer) => readonly (FakeAnswer | Buffer)[]
 
-const [GET_BULK, RESPONSE, REPORT] = [0xa5, 0xa2, 0xa8]
-const [NO_SUCH_OBJECT, END_OF_MIB] = [encodeElement(0x80), encodeElement(0x82)]
+const GET_BULK = 0xa5
+const RESPONSE = 0xa2
+const REPORT = 0xa8
+const NO_SUCH_OBJECT = encodeElement(0x80)
+const END_OF_MIB = encodeElement(0x82)
 const UNKNOWN_ENGINE_IDS = 4
 const ENGINE_ID = Buffer.from('800000000466616b65', 'hex')
-const [BOOTS, DIGEST_BYTES] = [1, 24]
+const BOOTS = 1
+const DIGEST_BYTES = 24
 
 /** A fake SNMP agent on 127.0.0.1 that can misbehave. It takes any community, and V3_LOGIN. */
 export class FakeSnmpAgent {
@@ -130,7 +134,8 @@ export class FakeSnmpAgent {
 
   private findNext(oid: string): number {
     const key = toSortKey(oid)
-    let [low, high] = [0, this.records.length]
+    let low = 0
+    let high = this.records.length
     while (low < high) {
       const middle = (low + high) >> 1
       if (this.records[middle]!.key <= key) low = middle + 1
@@ -145,7 +150,9 @@ export class FakeSnmpAgent {
   }
 
   private wrapV3(messageId: number, pdu: Buffer, forgery: FakeAnswer['forgery']): Buffer {
-    const [time, salt, isSigned] = [1 + Math.floor(process.uptime()), randomBytes(8), forgery !== 'unsigned']
+    const time = 1 + Math.floor(process.uptime())
+    const salt = randomBytes(8)
+    const isSigned = forgery !== 'unsigned'
     const scoped = encodeSequence(encodeString(ENGINE_ID), encodeString(''), pdu)
     const cipher = createCipheriv('aes-128-cfb', this.privacyKey, toIv(BOOTS, time, salt))
     const body = isSigned ? encodeString(cipher.update(scoped)) : scoped

@@ -49,7 +49,8 @@ export class LabDevice {
   /** Call it after the network is created. Removing the network removes the ports. */
   async start(): Promise<void> {
     const { name, address, network } = this
-    const [own, far] = [basename(network.namespacePath(address)), network.locatePort(address).namespace]
+    const own = basename(network.namespacePath(address))
+    const far = network.locatePort(address).namespace
     const numbers = Array.from({ length: this.ports }, (_, i) => i + 1)
     const near = numbers.flatMap((n) => [
       `link add swp${n} type veth peer name ${name}p${n} netns ${far}`,

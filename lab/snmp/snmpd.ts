@@ -30,7 +30,8 @@ export class LabSnmpd {
   /** After `stop`, starts on the same port, with a higher boot counter. */
   async start(): Promise<void> {
     this.port ||= await findFreeUdpPort()
-    const [config, state] = [join(this.folder, 'lab.conf'), join(this.folder, 'state')]
+    const config = join(this.folder, 'lab.conf')
+    const state = join(this.folder, 'state')
     writeFileSync(config, formatSnmpdConfig(this.options))
     const listen = this.addresses.map((one) => `${one.includes(':') ? `udp6:[${one}]` : one}:${this.port}`)
     const files = `${config},${join(state, 'snmpd.conf')}`

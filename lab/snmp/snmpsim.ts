@@ -14,7 +14,8 @@ export interface Snmpsim {
 /** Replays the texts of `.snmprec` files with Debian's snmpsim, on a free port of 127.0.0.1. */
 export async function startSnmpsim(recordsByCommunity: Readonly<Record<string, string>>): Promise<Snmpsim> {
   const folder = mkdtempSync(join(tmpdir(), 'snmpsim-'))
-  const [data, cache] = [join(folder, 'data'), join(folder, 'cache')]
+  const data = join(folder, 'data')
+  const cache = join(folder, 'cache')
   for (const one of [data, cache]) mkdirSync(one)
   for (const [community, text] of Object.entries(recordsByCommunity))
     writeFileSync(join(data, `${community}.snmprec`), text)

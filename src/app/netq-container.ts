@@ -116,7 +116,8 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     const files = [...Object.values(paths.logs), paths.backupLog]
     const logs = new LogForwarder(files, (text) => process.stdout.write(text))
     this.logs = logs
-    const [services, expected] = [createSupervisor(paths), listContainerServices(role)]
+    const services = createSupervisor(paths)
+    const expected = listContainerServices(role)
     log.info(`starting version ${VERSION}: ${expected.join(', ')}`)
     for (const name of expected) await services.start(name)
     const listStarted = () => listStartedServices(paths)

@@ -60,7 +60,8 @@ function mergeLinks(links: readonly LocatedLink[], issues: ConfigIssue[]): Expec
       issues.push(link.toIssue(`${quoteSource(invalid)} is not a valid name; use ${rule}`))
       continue
     }
-    const [near, far] = [`${normalizeHostname(node)} ${port}`, `${normalizeHostname(peer)} ${peerPort}`]
+    const near = `${normalizeHostname(node)} ${port}`
+    const far = `${normalizeHostname(peer)} ${peerPort}`
     const earlier = byEnd.get(near) ?? byEnd.get(far)
     if (near === far) issues.push(link.toIssue(`${near} is linked to itself; correct one end`))
     else if (!earlier) {

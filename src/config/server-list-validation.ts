@@ -33,7 +33,8 @@ export function findServerListProblem(entered: readonly string[], kind: ServerLi
   }
   const duplicate = addresses.find((address, index) => addresses.indexOf(address) < index)
   if (duplicate) return `${duplicate} is listed twice: each server needs a different address`
-  const [ipv4, ipv6] = [addresses.find((ip) => !ip.includes(':')), addresses.find((ip) => ip.includes(':'))]
+  const ipv4 = addresses.find((ip) => !ip.includes(':'))
+  const ipv6 = addresses.find((ip) => ip.includes(':'))
   // Redis and Sentinel have one source address, and every agent must reach every server.
   if (ipv4 && ipv6)
     return `${ipv4} is an IPv4 address and ${ipv6} is an IPv6 address: all servers must use the same IP version`

@@ -47,7 +47,9 @@ function decodeUtf16(bytes: Buffer): string | undefined {
   const sample = units.subarray(0, SAMPLE_BYTES)
   const isMostlyZero = (parity: number) =>
     sample.filter((byte, i) => i % 2 === parity && byte === 0).length > sample.length / 4
-  const [mark, even, odd] = [units.readUInt16BE(0), isMostlyZero(0), isMostlyZero(1)]
+  const mark = units.readUInt16BE(0)
+  const even = isMostlyZero(0)
+  const odd = isMostlyZero(1)
   if (mark === 0xfffe || (odd && !even)) return units.toString('utf16le')
   if (mark === 0xfeff || (even && !odd)) return Buffer.from(units).swap16().toString('utf16le')
   return undefined

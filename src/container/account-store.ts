@@ -27,7 +27,8 @@ export class AccountStore {
   /** Copies the account files that have changed into the volume. */
   save(): void {
     for (const file of Object.keys(ACCOUNT_FILES)) {
-      const [text, savedPath] = [readFileIfExists(join(this.etcDir, file)), join(this.savedDir, file)]
+      const text = readFileIfExists(join(this.etcDir, file))
+      const savedPath = join(this.savedDir, file)
       if (text !== undefined && text !== readFileIfExists(savedPath)) replaceFile(savedPath, text, 0o600)
     }
   }
@@ -37,7 +38,8 @@ export class AccountStore {
     if (Object.keys(ACCOUNT_FILES).some((file) => readEntries(this.savedDir, file).length === 0)) return
     const users = listRegularNames(this.savedDir, 'passwd')
     const merged = Object.entries(ACCOUNT_FILES).map(([file, idFile]) => {
-      const [saved, savedNames] = [readEntries(this.savedDir, file), listRegularNames(this.savedDir, idFile)]
+      const saved = readEntries(this.savedDir, file)
+      const savedNames = listRegularNames(this.savedDir, idFile)
       const replaced = [...listRegularNames(this.etcDir, idFile), ...savedNames]
       const system = readEntries(this.etcDir, file)
         .filter(([name = '']) => !replaced.includes(name))

@@ -50,7 +50,8 @@ export class ServiceMonitor {
     const { services, listStarted, readHeartbeat, log } = this.deps
     const observations = new Map<ServiceName, Observation>()
     for (const name of listStarted()) {
-      const [pid, heartbeat] = [(await services.running(name))?.pid, readHeartbeat(name)]
+      const pid = (await services.running(name))?.pid
+      const heartbeat = readHeartbeat(name)
       const last = this.observations.get(name)
       const isUnchanged = last !== undefined && last.pid === pid && last.heartbeat === heartbeat
       const isStillSilent = last !== undefined && last.pid === pid && this.silent.includes(name)

@@ -17,7 +17,8 @@ export function applyTmpfiles(paths: InstallPaths): void {
 
 function applyLine(line: string, paths: InstallPaths): void {
   const [type, name = '', modeText = '', user = '', group = '', _age, target = ''] = line.split(/\s+/)
-  const [path, mode] = [join(paths.root, name), Number.parseInt(modeText, 8)]
+  const path = join(paths.root, name)
+  const mode = Number.parseInt(modeText, 8)
   if (type === 'd' && modeText === '-') mkdirSync(path, { recursive: true })
   else if (type === 'd') ensureOwnedDirectory(path, mode, readOwner(user, group, paths))
   else if (type === 'f') {

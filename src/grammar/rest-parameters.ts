@@ -96,7 +96,8 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
   const slots: Slot[] = []
   let words = 0
   for (let i = 0; i < node.nodes.length; i++) {
-    const [inner, next] = [node.nodes[i]!, node.nodes[i + 1]]
+    const inner = node.nodes[i]!
+    const next = node.nodes[i + 1]
     const choice = toChoice(next)
     words += inner.kind === 'word' ? 1 : 0
     if (inner.kind !== 'word') slots.push(...collectSlots(inner, required))

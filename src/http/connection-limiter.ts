@@ -222,7 +222,8 @@ class ConnectionSlots {
   }
 
   add(socket: Socket, clientId: string): void {
-    const [key, slot] = [toSocketKey(socket), { socket, clientId }]
+    const key = toSocketKey(socket)
+    const slot = { socket, clientId }
     clientIds.set(socket, clientId)
     this.counts.set(clientId, this.countFor(clientId) + 1)
     this.byKey.set(key, slot)

@@ -26,7 +26,8 @@ const CONNECTION_LIMITS = {
 }
 const REQUEST_TIMEOUT_MS = 5000
 /** Time allowed to read a response, and to read the reply to a malformed request. */
-const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
+const IDLE_SOCKET_TIMEOUT_MS = 60_000
+const ERROR_LINGER_MS = 1000
 
 export interface HttpsServerOptions extends ServerAddresses {
   readonly paths: InstallPaths

@@ -75,7 +75,8 @@ export function ensureServiceLogFile(paths: InstallPaths, path: string): void {
  * call retries leftovers.
  */
 export function removeAsServiceUser(paths: InstallPaths, directory: string): void {
-  const [service, redis] = [readServiceAccount(paths), readRedisAccount(paths)]
+  const service = readServiceAccount(paths)
+  const redis = readRedisAccount(paths)
   for (const account of service?.uid === redis?.uid ? [service] : [service, redis]) {
     const [command = '', ...args] = [...buildUserPrefix(account), 'rm', '-rf', '--', directory]
     spawnSync(command, args, { stdio: 'ignore' })

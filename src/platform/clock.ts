@@ -32,7 +32,8 @@ let jump = { sizeMs: 0, seenAt: 0 }
  * that a clock that is briefly ahead deletes nothing.
  */
 export function toSettledTime(now: number): number {
-  const [sizeMs, uptimeMs] = [readStartTime() - settledStartTime, 1000 * process.uptime()]
+  const sizeMs = readStartTime() - settledStartTime
+  const uptimeMs = 1000 * process.uptime()
   if (Math.abs(sizeMs - jump.sizeMs) > CLOCK_TOLERANCE_MS) jump = { sizeMs, seenAt: uptimeMs }
   if (uptimeMs - jump.seenAt < CLOCK_SETTLE_MS) return sizeMs > CLOCK_TOLERANCE_MS ? now - sizeMs : now
   settledStartTime += sizeMs

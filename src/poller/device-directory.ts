@@ -67,7 +67,8 @@ export class DeviceDirectory {
     this.profileText = profileText
     const credentials = new Map(this.credentials.parse(texts.credentials).map((one) => [one.name, one]))
     return this.devices.parse(texts.devices).flatMap((device) => {
-      const [assignment, credential] = [assignments.get(device.name), credentials.get(device.credential)]
+      const assignment = assignments.get(device.name)
+      const credential = credentials.get(device.credential)
       if (!assignment) return []
       const jump = credentials.get(device.jumpCredential ?? device.credential)
       return {

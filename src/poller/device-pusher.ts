@@ -155,7 +155,8 @@ export class DevicePusher {
   }
 
   private async push(session: IngestSession, { outbox, writer }: Pipeline): Promise<void> {
-    const [batches, resentUpTo] = [outbox.peek(), this.highestSentSeq]
+    const batches = outbox.peek()
+    const resentUpTo = this.highestSentSeq
     this.highestSentSeq = Math.max(resentUpTo, batches.at(-1)!.seq)
     const { lastAppliedSeq } = await session.push(batches, resentUpTo).catch((error: unknown) => {
       if (error instanceof RetryLaterError) this.highestSentSeq = resentUpTo

@@ -117,7 +117,8 @@ export class DeviceDrivers {
       logins: this.gate.open(jumpCredentialId),
       limits: createLimits(vendor),
     }
-    const [key, isShared] = [[jump, pin, jumpCredentialId].join(), jumpCredentialId !== undefined]
+    const key = [jump, pin, jumpCredentialId].join()
+    const isShared = jumpCredentialId !== undefined
     const host = this.jumpHosts.get(key) ?? new JumpHost(options, { ...login, user }, isShared)
     if (isShared) this.jumpHosts.set(key, host)
     return (address, port) => host.openTunnel(address, port)

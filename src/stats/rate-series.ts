@@ -39,7 +39,8 @@ export interface StepRates {
 export function computeStepRates(samples: readonly CounterSample[], steps: Omit<Steps, 'to'>): StepRates[] {
   const sums = Array.from({ length: steps.count }, () => ({ coveredMs: 0, totals: mapCounters(() => 0) }))
   for (let i = 1; i < samples.length; i++) {
-    const [before, after] = [samples[i - 1]!, samples[i]!]
+    const before = samples[i - 1]!
+    const after = samples[i]!
     const sum = sums[Math.ceil((after.time - steps.from) / steps.stepMs) - 1]
     if (!sum || after.time - before.time > MAX_SAMPLE_SPACING_MS) continue
     const increase = computeCounterIncrease(before.counters, after.counters)

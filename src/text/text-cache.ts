@@ -10,7 +10,9 @@ export const copyText = (text: string): string => Buffer.from(text).toString()
 /** Caches a pure function of a text. A full cache starts over, or turns itself off if it had few hits. */
 export function memoizeText<T>(compute: (text: string) => T): (text: string) => T {
   const results = new Map<string, T>()
-  let [chars, hits, isOn] = [0, 0, true]
+  let chars = 0
+  let hits = 0
+  let isOn = true
   return (text) => {
     if (!isOn) return compute(text)
     const cached = results.get(text)

@@ -119,7 +119,8 @@ function defineTests(): void {
   })
 
   it('have a unit that follows the container', async () => {
-    const [machine, host] = [machines[0]!, lab.hosts[0]!]
+    const machine = machines[0]!
+    const host = lab.hosts[0]!
     const show = async (property: string) =>
       (await run(machine, `systemctl show --value --property=${property} netq-appliance`)).trim()
     await run(machine, 'docker kill netq-ts')

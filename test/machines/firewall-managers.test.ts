@@ -48,7 +48,8 @@ function runManager(folder: string, script: string): PacketLab {
 async function runDocker(): Promise<PacketLab> {
   const blocker = findEngineBlocker()
   if (blocker) skip(blocker)
-  const [lab, folder] = [new PacketLab(), mkdtempSync(join(tmpdir(), 'netq-docker-'))]
+  const lab = new PacketLab()
+  const folder = mkdtempSync(join(tmpdir(), 'netq-docker-'))
   // Docker sets the policy of FORWARD only if it has to enable forwarding.
   lab.run('router', 'echo 0 >/proc/sys/net/ipv4/ip_forward')
   const engine = new ContainerEngine(join(folder, 'engine'), `/run/netns/${lab.toNamespace('router')}`)
@@ -95,7 +96,8 @@ it.each([
   ['firewalld', () => runManager(unpackPackages('firewalld', ...FIREWALLD_PACKAGES), FIREWALLD)],
   ['docker', runDocker],
 ])('decides every flow under the default rules of %s', { timeout: 600_000 }, async (name, start) => {
-  const [lab, probes] = [await start(), listProbes()]
+  const lab = await start()
+  const probes = listProbes()
   // The first packets may wait for neighbor discovery.
   await lab.send(probes.map((probe) => ({ ...probe, id: probe.id + 1000 })))
   const real = await lab.send(probes)

@@ -27,7 +27,8 @@ const FAKE_BASE_SPEC = `Name: glibc\nVersion: 2.28\nRelease: 1\nSummary: fake\nL
 Provides: libstdc++ systemd iproute /usr/sbin/useradd /bin/sh\n%description\n%files\n`
 
 const blocker = findMachineBlocker()
-const [receiver, consoleReceiver] = [new RemoteReceiver(), new RemoteReceiver()]
+const receiver = new RemoteReceiver()
+const consoleReceiver = new RemoteReceiver()
 let folder = ''
 let set: MachineSet
 let line = ''

@@ -101,7 +101,8 @@ function defineTests() {
     const shown = { status: 0, out: expect.stringMatching(/^switch +Fresh /m) }
     await until('the switch is shown', async () => /^switch +Fresh /m.test((await query()).out))
     await waitForIdleNetqd()
-    const [pid, ping] = [await show('MainPID'), await show('WatchdogTimestampMonotonic')]
+    const pid = await show('MainPID')
+    const ping = await show('WatchdogTimestampMonotonic')
     expect(await systemctl('status', 'netqd')).toMatch(/Active: active \(running\).*Status: "Idle/s)
     await until('it feeds the watchdog', async () => (await show('WatchdogTimestampMonotonic')) !== ping)
     expect(await query()).toMatchObject(shown)

@@ -33,7 +33,8 @@ X
 systemd-run --unit=far-agent ip netns exec far unshare --uts sh -e /root/far-agent`
 
 /** The addresses of `far` inside the tunnels. */
-const [GRE, IPIP] = ['172.16.1.2', '172.16.2.2']
+const GRE = '172.16.1.2'
+const IPIP = '172.16.2.2'
 
 const FAULTS = [
   {

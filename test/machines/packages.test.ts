@@ -292,7 +292,8 @@ function defineTests() {
     const config = await text('/etc/netq/netq.yml')
     expect(config).toContain('stats: true')
     const redis = await pidOf('netq-redis')
-    const [auth, agent] = [await pidOf('cts-auth'), await pidOf('netq-agent')]
+    const auth = await pidOf('cts-auth')
+    const agent = await pidOf('netq-agent')
     await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
     expect(await text('/etc/netq/netq.yml')).toBe(config)
     expect(await text('/var/lib/dpkg/info/netq-agent.conffiles'), 'dpkg would ask').not.toContain('netq.yml')

@@ -16,7 +16,8 @@ const checkout = join(import.meta.dirname, '../..')
 
 /** Copies the files that the demo needs. */
 function clone(): string {
-  const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
+  const from = checkout
+  const to = mkdtempSync(join(tmpdir(), 'd-'))
   const filter = (path: string) => !/^(deb(-uncompressed)?|engines|\.compile-cache)$/.test(basename(path))
   for (const name of ['dist', 'bin', 'package.json'])
     cpSync(join(from, name), join(to, name), { recursive: true, filter })

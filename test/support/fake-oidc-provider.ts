@@ -38,7 +38,8 @@ export class FakeOidcProvider {
 
   /** Logs the user in, and returns the query of the redirect. */
   authorize(loginUrl: string): string {
-    const [code, { searchParams }] = [randomUUID(), new URL(loginUrl)]
+    const code = randomUUID()
+    const { searchParams } = new URL(loginUrl)
     this.logins.set(code, searchParams)
     return `?${new URLSearchParams({ code, state: searchParams.get('state')! })}`
   }

@@ -39,7 +39,8 @@ export class FakeSnmpReader implements SnmpReader {
     if (vlan !== undefined && !this.vlans.has(vlan)) throw new Error(`the device ignores VLAN ${vlan}`)
     const objects = vlan === undefined ? this.objects : Object.entries(this.vlans.get(vlan)!)
     return columns.map((column) => {
-      const [prefix, values] = [`${column}.`, new Map<string, SnmpValue>()]
+      const prefix = `${column}.`
+      const values = new Map<string, SnmpValue>()
       for (const [oid, value] of objects)
         if (oid.startsWith(prefix)) values.set(oid.slice(prefix.length), value)
       if (values.size > maxRows) throw new Error(`the device has more than ${maxRows} entries in ${column}`)

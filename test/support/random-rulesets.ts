@@ -20,15 +20,11 @@ const repeat = <T>(count: number, create: (i: number) => T) =>
 export function createNftRuleset(random: Random, version: 4 | 6): string {
   const pick = <T>(...items: T[]) => random.pick(items)
   const ip = version === 4 ? 'ip' : 'ip6'
-  const [not, address, port] = [
-    () => pick('', '', '!= '),
-    () => pick(...PREFIXES[version]),
-    () => pick(...PORTS),
-  ]
-  const [side, layer4] = [
-    () => pick('saddr', 'daddr'),
-    () => `${pick('tcp', 'udp')} ${pick('dport', 'dport', 'sport')}`,
-  ]
+  const not = () => pick('', '', '!= ')
+  const address = () => pick(...PREFIXES[version])
+  const port = () => pick(...PORTS)
+  const side = () => pick('saddr', 'daddr')
+  const layer4 = () => `${pick('tcp', 'udp')} ${pick('dport', 'dport', 'sport')}`
   const { client, server, right, virtual } = ADDRESSES[version]
   const mark = () => pick(1, 2, 4, 6)
   const match = () =>
@@ -53,7 +49,8 @@ export function createNftRuleset(random: Random, version: 4 | 6): string {
     )()
   // nft refuses a rule that needs two protocols, and merges two matches of one field.
   const matches = () => {
-    const [first, second] = [match(), match()]
+    const first = match()
+    const second = match()
     const isBoth = (pattern: RegExp) => pattern.test(first) && pattern.test(second)
     return isBoth(/tcp|udp|icmp/) || isBoth(/addr/) || isBoth(/mark/) || random.next() < 0.3
       ? first

@@ -20,7 +20,8 @@ function describeSwitch(n: number, toName: (port: number) => string) {
     ...{ ip: `10.${n + i}.0.${host}`, peer: `10.${n + i}.0.${3 - host}` },
   }))
   const routes = [1, 2, 3, 4].map((subnet) => {
-    const [prefix, port] = [`10.${subnet}.0.0/24`, ports[subnet > n ? 1 : 0]]
+    const prefix = `10.${subnet}.0.0/24`
+    const port = ports[subnet > n ? 1 : 0]
     return { prefix, port: port.name, gateway: port.subnet === prefix ? undefined : port.peer }
   })
   return { ports, routes }

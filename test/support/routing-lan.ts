@@ -74,7 +74,8 @@ export class RoutingLan {
 
   /** Reads a table with the agent's own sources and parser. */
   async readRows(node: string, tableName: string): Promise<Row[]> {
-    const [table, { signal }] = [getLinuxTable(tableName), new AbortController()]
+    const table = getLinuxTable(tableName)
+    const { signal } = new AbortController()
     const outputs = table.sources.map(async (source) => {
       if (source.kind !== 'vty' && source.kind !== 'bird') throw new Error(`${tableName} is no routing table`)
       const result = await (source.kind === 'vty'
@@ -105,7 +106,8 @@ export class RoutingLan {
   }
 
   private addNode(node: string, address: string, config: string): void {
-    const [name, lan] = [this.addNamespace(node), this.toNamespace('switch')]
+    const name = this.addNamespace(node)
+    const lan = this.toNamespace('switch')
     ip(
       '-n',
       lan,

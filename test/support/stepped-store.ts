@@ -38,7 +38,8 @@ export async function startSteppedStore() {
   })
   /** Redis reads the file at every look at the clock, so it must never be empty. */
   const writeOffset = () => {
-    const [offset, draft] = [seconds.passed + seconds.master, join(directory, 'draft')]
+    const offset = seconds.passed + seconds.master
+    const draft = join(directory, 'draft')
     writeFileSync(draft, `${offset < 0 ? '' : '+'}${offset}\n`)
     renameSync(draft, environment.FAKETIME_TIMESTAMP_FILE!)
   }

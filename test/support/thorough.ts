@@ -21,7 +21,8 @@ export function testAtScale(name: string, run: () => unknown, timeoutMs?: number
 
 /** Stops the clock of the checks' deadlines until the test ends, so that speed decides no verdict. */
 export function suspendDeadlines(): void {
-  const [{ now }, frozenMs] = [performance, performance.now()]
+  const { now } = performance
+  const frozenMs = performance.now()
   performance.now = () => frozenMs
   onTestFinished(() => {
     performance.now = now

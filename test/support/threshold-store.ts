@@ -28,7 +28,8 @@ import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
 import { startStore } from './redis.ts'
 
-const [REPLICA, MASTER] = ['10.0.0.5', '10.0.0.6']
+const REPLICA = '10.0.0.5'
+const MASTER = '10.0.0.6'
 
 /**
  * Starts a real Redis, and serves the real CLI with the real routes of thresholds, labels, devices and named

@@ -44,7 +44,8 @@ export function SpanTimeline({ label, from, until, rows, legend }: SpanTimelineP
     return fraction === 1 ? `${time} ${formatZone(until, zone)}` : time
   }
   const renderSpan = (span: TimeSpan) => {
-    const [start, end] = [toPercent(span.from), toPercent(span.until)]
+    const start = toPercent(span.from)
+    const end = toPercent(span.until)
     const name = `${span.label}, ${formatWallTime(span.from, zone)} to ${formatAbsoluteTime(span.until, zone)}`
     return (
       <li

@@ -26,7 +26,8 @@ export function getHistoryStart(error: FetchError | undefined): number | undefin
 
 /** Explains a failed request, with the start of history in the chosen zone. */
 export function describeTimeError(error: FetchError, zone: TimeZoneChoice): string {
-  const [time, start] = [readTimeFact(error, 'time'), getHistoryStart(error)]
+  const time = readTimeFact(error, 'time')
+  const start = getHistoryStart(error)
   if (time === undefined || start === undefined) return error.message
   const [timeText, startText] = [time, start].map((ms) => formatAbsoluteTime(ms, zone))
   return `No history for ${timeText}: history on this server starts at ${startText}.`

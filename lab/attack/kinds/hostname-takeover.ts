@@ -16,7 +16,8 @@ export function runHostnameTakeover(
   const endpoints = servers.map((host) => ({ host, port: REDIS_PORT }))
   return sockets.hold(endpoints, CONNECTIONS, true, (socket) => {
     for (const host of agents.flatMap((name) => [name, name.toUpperCase(), `${name}.`])) {
-      const [session, id] = [randomUUID(), randomUUID()]
+      const session = randomUUID()
+      const id = randomUUID()
       const now = String(Date.now())
       const hello = ['FCALL', 'netq_hello', '0', host, id, session, now]
       socket.write(encodeCommand(...hello))

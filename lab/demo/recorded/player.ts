@@ -45,7 +45,8 @@ export class RecordingPlayer {
 
   /** Plays the changes in their order and at their pace, and waits until the server has them. */
   async play({ changes, startedAt }: RecordedStep): Promise<void> {
-    const [start, firstMs] = [performance.now(), changes[0]?.afterMs ?? 0]
+    const start = performance.now()
+    const firstMs = changes[0]?.afterMs ?? 0
     for (const [afterMs, due] of Map.groupBy(changes, (change) => change.afterMs)) {
       const waitMs = start + Math.min(afterMs - firstMs, MAX_STEP_MS) - performance.now()
       if (waitMs > 0) await sleep(waitMs)

@@ -154,10 +154,8 @@ export class DeviceChecker {
         this.cursor = id
         const link = seq === 0 ? undefined : this.links.get(host)
         for (const change of link ? parseBatchPayload(text).filter(isRowChange) : []) {
-          const [place, row] = [
-            `${host} ${change.table} ${change.key}`,
-            'row' in change ? change.row : undefined,
-          ]
+          const place = `${host} ${change.table} ${change.key}`
+          const row = 'row' in change ? change.row : undefined
           const isPort = change.table === 'link' && change.key === 'swp1'
           if (!isRestored && this.rows.get(place) === row)
             this.violations.add(`${place} is logged twice: ${row}`)
@@ -193,7 +191,8 @@ export class DeviceChecker {
       )
       return new Map(
         this.devices.flatMap(({ name }, i) => {
-          const [assignment, { info = '{}', mark = 0 }] = [assignments![name], records[i]!]
+          const assignment = assignments![name]
+          const { info = '{}', mark = 0 } = records[i]!
           const status = (JSON.parse(info) as { device?: PollStatus }).device
           return assignment && status ? [[name, { assignment, status, seq: Number(mark) }]] : []
         }),

@@ -29,7 +29,8 @@ export async function findTimeError(
   { host, name, mtu, from, to }: TimedChange,
   netq: (...words: string[]) => Promise<CommandOutput>,
 ): Promise<string | undefined> {
-  const [start, end] = [from - TOLERANCE_MS, to + TOLERANCE_MS]
+  const start = from - TOLERANCE_MS
+  const end = to + TOLERANCE_MS
   const toIso = (ms: number) => new Date(ms).toISOString()
   const describe = (words: string[], { out, err }: CommandOutput) =>
     `netq ${words.join(' ')} lacks the MTU ${mtu} of ${name}: ${`${err}${out}`.replaceAll(/\s+/g, ' ').slice(0, 400)}`

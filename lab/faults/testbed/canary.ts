@@ -9,7 +9,8 @@ const PORTS = 200
 /** Runs a node whose next port goes down on the message `quiet`, and comes up on `resume`. */
 export function runCanary({ host, root, servers }: AgentSettings): void {
   const blank = Object.fromEntries(linkTable.fields.map((field) => [field, null]))
-  let [count, isDown] = [0, false]
+  let count = 0
+  let isDown = false
   const toRow = (_: unknown, i: number) => {
     const state = isDown && i === count % PORTS ? 'down' : 'up'
     return { ...blank, interface: `swp${i}`, type: 'swp', state, adminState: 'up', vrf: 'default', mtu: 1500 }

@@ -78,7 +78,9 @@ export class NaiveWriter {
     }
     while (!this.stopped) {
       this.last = Math.max(this.last, Number(appliedSeq)) + 1
-      const [prev, seq, time] = [Number(appliedSeq), this.last, Date.now()]
+      const prev = Number(appliedSeq)
+      const seq = this.last
+      const time = Date.now()
       const payload =
         (resends ? this.unanswered : undefined) ??
         batchLineEncoders.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)

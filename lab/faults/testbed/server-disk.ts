@@ -8,7 +8,9 @@ const DISK_SIZE = '8G'
 const DIRECTORIES = ['etc', 'var/lib']
 const MAX_COPY_ATTEMPTS = 50
 /** In /sys/block/<device>/stat: writes completed, requests in flight, and discards completed. */
-const [WRITES_FIELD, IN_FLIGHT_FIELD, DISCARDS_FIELD] = [4, 8, 11]
+const WRITES_FIELD = 4
+const IN_FLIGHT_FIELD = 8
+const DISCARDS_FIELD = 11
 
 /**
  * A server's ext4 file system in an image file. The image has only what the kernel has written to the device,
@@ -97,7 +99,8 @@ export class ServerDisk {
     mkdirSync(this.mountPoint, { recursive: true })
     run('mount', '-o', 'loop,noatime,noinit_itable,discard', image, this.mountPoint)
     for (const name of DIRECTORIES) {
-      const [source, target] = [join(this.mountPoint, name), join(this.root, name)]
+      const source = join(this.mountPoint, name)
+      const target = join(this.root, name)
       for (const path of [source, target]) mkdirSync(path, { recursive: true })
       run('mount', '--bind', source, target)
     }

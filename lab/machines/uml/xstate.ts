@@ -55,7 +55,8 @@ export function ensureXstateLibrary(): string {
     `xstate-${createHash('sha256').update(SOURCE).digest('hex').slice(0, 12)}.so`,
   )
   if (existsSync(cached)) return cached
-  const [source, staging] = [`${cached}.${process.pid}.c`, `${cached}.${process.pid}`]
+  const source = `${cached}.${process.pid}.c`
+  const staging = `${cached}.${process.pid}`
   try {
     writeFileSync(source, SOURCE)
     const run = spawnSync('gcc', ['-O2', '-shared', '-fPIC', '-o', staging, source], {

@@ -10,12 +10,14 @@ export const policyRuleChanges: ChangeFamily = {
   async list({ node, remoteEndpoints, random, read }) {
     const changes: Candidate[] = []
     for (const version of node.endpoints.map(getVersion)) {
-      const [add, remove] = [`ip -${version} rule add`, `ip -${version} rule del`]
+      const add = `ip -${version} rule add`
+      const remove = `ip -${version} rule del`
       for (const [, pref = '', text = ''] of (await read(`ip -${version} rule`)).matchAll(
         /^(\d+):\t(.*)$/gm,
       )) {
         if (KERNEL_PREFERENCES.includes(pref) || text.includes('l3mdev')) continue
-        const [deletion, restoration] = [`${remove} pref ${pref}`, `${add} pref ${pref} ${text}`]
+        const deletion = `${remove} pref ${pref}`
+        const restoration = `${add} pref ${pref} ${text}`
         const altered = `${add} pref ${pref} ${incrementLastNumber(text)}`
         changes.push({ apply: deletion, undo: restoration })
         changes.push({ apply: `${deletion}; ${altered}`, undo: `${deletion}; ${restoration}` })

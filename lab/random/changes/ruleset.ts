@@ -16,7 +16,8 @@ export const rulesetChanges: ChangeFamily = {
     // See `needsNftables`.
     if (IS_IN_GUEST) return []
     const changes = listNewRules(inspector)
-    let [table, chain] = ['', '']
+    let table = ''
+    let chain = ''
     for (const line of (await inspector.read('nft list ruleset')).split('\n').map((text) => text.trim())) {
       const [, kind, name = ''] = /^(table|chain) (.*) \{$/.exec(line) ?? []
       if (kind === 'table') table = name

@@ -117,7 +117,8 @@ export class LiveNetwork {
     for (const { node, undo } of changes.toReversed()) await this.runUndo(node, undo)
     const { slowdown = 1 } = this.environment
     for (const startedAt = performance.now(); ; await this.pause(400)) {
-      const [control, elapsedMs] = [await this.readControlState(), (performance.now() - startedAt) / slowdown]
+      const control = await this.readControlState()
+      const elapsedMs = (performance.now() - startedAt) / slowdown
       if (control !== this.healthy.control && elapsedMs < SAME_ROUTES_TIMEOUT_MS) continue
       await this.probe()
       if (isDeepStrictEqual(this.unanswered, this.healthy.unanswered)) {

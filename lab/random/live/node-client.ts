@@ -24,7 +24,8 @@ export class NodeClient {
     name: Name,
     argument: Parameters<NodeOperations[Name]>[0],
   ): ReturnType<NodeOperations[Name]> {
-    const [id, reply] = [this.nextId++, Promise.withResolvers<unknown>()]
+    const id = this.nextId++
+    const reply = Promise.withResolvers<unknown>()
     this.pending.set(id, reply)
     this.child.send({ id, name, argument } satisfies NodeRequest, (error) => {
       if (error) this.settle(id, undefined, error.message)

@@ -170,7 +170,8 @@ export class NetworkDraft {
     const random = this.random(name)
     const isCable = kind !== 'lan' || (ports.length === 2 && random.next() < 2 / 3)
     const prefixes = this.selectVersions(supernets).map((supernet) => {
-      const [shortest, bits] = [Number(supernet.split('/')[1]) + 1, getVersion(supernet) === 4 ? 32 : 128]
+      const shortest = Number(supernet.split('/')[1]) + 1
+      const bits = getVersion(supernet) === 4 ? 32 : 128
       const lengths = this.random(supernet)
       const usual = bits === 32 ? [24, 30, 31] : [64, 126, 127]
       const length = lengths.next() < 1 / 2 ? lengths.pick(usual) : lengths.between(shortest, bits - 1)

@@ -28,7 +28,8 @@ export function createPlan(seed: number, hasOwnKernel = false): NetworkPlan {
     router: id <= 2 ? order[id - 1]! : random.pick(edges),
     lan: random.next() < 0.25 ? 1 : 0,
   }))
-  const [routerNames, hostNames] = [routers.map(toRouterName), hosts.map(({ id }) => toHostName(id))]
+  const routerNames = routers.map(toRouterName)
+  const hostNames = hosts.map(({ id }) => toHostName(id))
   const withoutAgent = [
     ...(seed % 3 === 0 ? [random.pick(routerNames)] : []),
     ...hostNames.filter(() => random.next() < 1 / 2),

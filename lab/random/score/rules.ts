@@ -129,7 +129,8 @@ export function scoreTrace(
   isEndHidden = false,
 ): Failure<'trace'> | undefined {
   const { verdict, reason } = answer
-  const [detail, text] = [reason?.code ?? '', `${probe}: ${reason?.sentence ?? verdict}`]
+  const detail = reason?.code ?? ''
+  const text = `${probe}: ${reason?.sentence ?? verdict}`
   const isHidden = detail === 'gap-crossed' || (detail === 'no-source' && isEndHidden)
   if (verdict === 'unknown') return { kind: 'trace-unknown', detail: isHidden ? HIDDEN_ROUTER : detail, text }
   if (verdict === 'dropped' && isAnswered) return { kind: 'trace-drops-answered', detail, text }
@@ -142,7 +143,8 @@ export function scoreImpact(
   lost: readonly Probe[],
 ): Failure<'impact'> | undefined {
   const worst = impact.find((finding) => finding.result === result)
-  const [detail, text] = [worst?.code ?? '', `${headline} ${worst?.reason ?? lost[0] ?? ''}`]
+  const detail = worst?.code ?? ''
+  const text = `${headline} ${worst?.reason ?? lost[0] ?? ''}`
   if (result === 'unknown') return { kind: 'impact-unknown', detail, text }
   if (result === 'cut' && lost.length === 0) return { kind: 'impact-wrong-cut', detail, text }
   if ((result === 'reconvergence' || result === 'degraded') && lost.length > 0)

@@ -96,7 +96,8 @@ export class TrialScorer {
     const effect = await apply()
     if (!effect) return
     await server.wait(DETECTION_MS)
-    const [overview, gate] = [await readOverview(server), await server.endChange()]
+    const overview = await readOverview(server)
+    const gate = await server.endChange()
     const packets = classifyChange(facts, before.state, change, effect)
     const pages = this.listOpenPages(overview)
     this.changes.push(change)

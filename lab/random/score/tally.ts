@@ -44,7 +44,8 @@ export class RunTally {
     this.overlapCount += Math.max(0, changes.length - 1)
     const measure = ({ trial: { steps, facts } }: SavedCase) => 100 * steps.length + facts.nodes.length
     for (const outcome of outcomes.filter(({ failure }) => failure)) {
-      const [signature, example] = [formatSignature(outcome.failure!), toSavedCase(trial, outcome)]
+      const signature = formatSignature(outcome.failure!)
+      const example = toSavedCase(trial, outcome)
       const known = this.examples.get(signature)
       if (!known || measure(example) < measure(known)) this.examples.set(signature, example)
     }

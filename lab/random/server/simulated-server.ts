@@ -168,7 +168,8 @@ export class SimulatedServer implements ScoredServer {
 
   private query<T>(request: QueryRequest): Promise<T> {
     const result = this.lastQuery.then(async () => {
-      const [sources, at] = [this.createSources(request), this.store.now]
+      const sources = this.createSources(request)
+      const at = this.store.now
       const { body } = await (request.question === CONTINUOUS_CHECKS_QUERY
         ? executeContinuousQuery(this.monitor, request, sources, at)
         : executeQuery(request, sources, at))

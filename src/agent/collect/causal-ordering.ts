@@ -83,7 +83,8 @@ export class CausalOrdering {
   private recordEmitted({ name }: LinuxTableDefinition, rows: readonly Row[]): void {
     const isDependent = ({ dependsOn, follows }: TableSource) => dependsOn?.table === name || follows === name
     if (!this.tables.some(({ sources }) => sources.some(isDependent))) return
-    const [previous, current] = [this.lastRowsJson.get(name), JSON.stringify(rows)]
+    const previous = this.lastRowsJson.get(name)
+    const current = JSON.stringify(rows)
     this.lastRowsJson.set(name, current)
     if (this.deferredSince.size > 0 || (previous !== undefined && previous !== current))
       this.deps.scheduler.pollDependents(name)

@@ -188,7 +188,8 @@ export class TablePollGroup implements PollScheduler {
     // afterwards could undo newer changes whose events were lost in an overflow.
     const dumpedKinds = selected.map(({ source }) => getObjectKind(source))
     this.queuedEvents = this.queuedEvents.filter(({ kind }) => !dumpedKinds.includes(kind))
-    const [queue, queuedCount] = [this.queuedEvents, this.queuedEvents.length]
+    const queue = this.queuedEvents
+    const queuedCount = this.queuedEvents.length
     this.running = this.poll(selected, requestedPoll === undefined).finally(() => {
       // These events have waited for one context poll. With a flapping port another is always due, so apply
       // them now.
@@ -313,7 +314,8 @@ export class TablePollGroup implements PollScheduler {
   }
 
   private applyEvents(events: readonly KernelEvent[]): void {
-    const [table, incremental] = [this.tables[0]!, this.incremental!]
+    const table = this.tables[0]!
+    const incremental = this.incremental!
     if (this.abortController.signal.aborted) return
     try {
       const needsDump = incremental.applyEvents(events)

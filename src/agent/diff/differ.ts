@@ -133,7 +133,8 @@ function isWithinTolerance({ tolerances }: Table, previousText: string, text: st
   const previous = JSON.parse(previousText) as Row
   const current = JSON.parse(text) as Row
   return Object.keys(current).every((field) => {
-    const [oldValue, newValue] = [previous[field], current[field]]
+    const oldValue = previous[field]
+    const newValue = current[field]
     const tolerance = tolerances[field]
     if (tolerance !== undefined && typeof oldValue === 'number' && typeof newValue === 'number')
       return Math.abs(oldValue - newValue) <= tolerance

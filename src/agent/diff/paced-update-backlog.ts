@@ -54,7 +54,8 @@ export class PacedUpdateBacklog {
       for (const payload of payloads) this.spool(payload, 0)
       return
     }
-    const [wasEmpty, queuedAt] = [this.count === 0, performance.now()]
+    const wasEmpty = this.count === 0
+    const queuedAt = performance.now()
     for (const payload of payloads) this.queue.push({ table, payload, queuedAt })
     this.countByTable.set(table, queuedCount + payloads.length)
     this.size += size

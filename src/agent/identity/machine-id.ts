@@ -41,7 +41,8 @@ export function readInstanceId(): string {
 function readFirstPermanentMac(directory: string): string {
   const read = (name: string, file: string) => readFileIfExists(join(directory, name, file))?.trim()
   const nics = listDirectory(directory).flatMap((name) => {
-    const [assignType, address] = [read(name, 'addr_assign_type'), read(name, 'address')]
+    const assignType = read(name, 'addr_assign_type')
+    const address = read(name, 'address')
     const isPermanent = assignType === '0' && address !== undefined && !/^(00:)*00$/.test(address)
     return isPermanent ? [{ index: Number(read(name, 'ifindex')), address }] : []
   })

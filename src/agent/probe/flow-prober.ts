@@ -90,7 +90,8 @@ export class FlowProber {
 
 /** Sends no data. The reset leaves no socket in TIME-WAIT, which would look like a flow in use. */
 async function tryConnection({ vrf, source, target }: FlowProbe, port: number): Promise<Outcome | undefined> {
-  const [device, options] = [toVrfDevice(vrf), { localAddress: source, host: target, port }]
+  const device = toVrfDevice(vrf)
+  const options = { localAddress: source, host: target, port }
   const socket = device ? await connectInVrf(device, options) : connect(options)
   return new Promise((resolve) => {
     // After a pause of the process, the timer fires before the connection is noticed.

@@ -147,7 +147,8 @@ export class FpingProcess {
     if (!child) return FPING_NOT_INSTALLED
     this.child = child
     if (this.isStopped) void this.stop()
-    let [partial, lastMessage] = ['', '']
+    let partial = ''
+    let lastMessage = ''
     child.stdout.resume()
     child.stderr.setEncoding('latin1').on('data', (text: string) => {
       if (this.isStopped) return

@@ -21,7 +21,9 @@ const MAX_STATIC_ROUTES = 256
 const STATIC_PROTOCOLS: ReadonlySet<unknown> = new Set(['', 'boot', 'static', 'dhcp', 'ra'])
 
 /** The smallest MTU of IPv6, that of Ethernet, and the largest of common switches. */
-const [MIN_MTU, DEFAULT_MTU, MAX_MTU] = [1280, 1500, 9216]
+const MIN_MTU = 1280
+const DEFAULT_MTU = 1500
+const MAX_MTU = 9216
 /** Their MTU says nothing about the packets that leave the node. */
 const INTERNAL_LINK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
 
@@ -142,7 +144,8 @@ function listGateways(routes: Row[], addresses: readonly Row[]): Gateway[] {
   const gateways = new Map<string, Gateway>()
   for (const [text, route] of routeByNexthop) {
     const { gateway = '', interface: name } = parseNexthop(text) ?? {}
-    const [address, prefix] = [parsePrefix(gateway), String(route.prefix)]
+    const address = parsePrefix(gateway)
+    const prefix = String(route.prefix)
     if (!address) continue
     const candidates = addresses.filter(
       (row) => row.interface === name && parsePrefix(String(row.address))?.version === address.version,

@@ -8,10 +8,13 @@ const ROUND_SECONDS = LOSS_ROUND_MS / 1000
 export const REGULAR_RATE = 1000 / PROBE_PERIOD_MS
 
 /** A sequential probability ratio test of 5% loss against 0.5%. Scores are log-likelihood ratios. */
-const [LOSS_SCORE, REPLY_SCORE] = [Math.log(0.05 / 0.005), Math.log(0.95 / 0.995)]
-const [CONFIRMING_SCORE, DISMISSING_SCORE] = [11, -2.5]
+const LOSS_SCORE = Math.log(0.05 / 0.005)
+const REPLY_SCORE = Math.log(0.95 / 0.995)
+const CONFIRMING_SCORE = 11
+const DISMISSING_SCORE = -2.5
 /** These keep a few bad seconds from deciding the test. */
-const [MAX_GAPS_PER_ROUND, MIN_LOSSY_ROUNDS] = [4, 4]
+const MAX_GAPS_PER_ROUND = 4
+const MIN_LOSSY_ROUNDS = 4
 const MAX_ROUNDS = 20
 /** The first round is repeated this often while an interruption lasts. */
 const MAX_INTERRUPTED_ROUNDS = 2
@@ -25,13 +28,15 @@ const LIMITER_BURST = 5
 /** The test runs at this share of the rate at which the target has been seen to answer. */
 const SAFE_SHARE = 0.8
 /** In requests per second. */
-const [MIN_TEST_RATE, SLOW_RATE] = [1, 2.5]
+const MIN_TEST_RATE = 1
+const SLOW_RATE = 2.5
 /** Loss from a limit that several sources share ends when they slow down, and real loss does not. */
 const SLOWDOWN_FACTOR = 0.8
 /** A fast round that loses more, in several gaps, may have met a rate limit. */
 const HEAVY_SHARE = 0.25
 /** After such a round: the time for all sources to back off, and the time for which tests stay slow. */
-const [BACKOFF_MS, LIMITED_MS] = [10_000, 600_000]
+const BACKOFF_MS = 10_000
+const LIMITED_MS = 600_000
 
 /** Counts the runs of consecutive lost requests. One interruption is one gap, however long. */
 export const countGaps = (replies: readonly boolean[]): number =>
@@ -136,7 +141,8 @@ export class LossVerifier {
   }
 
   private advanceTest(test: LossTest, replies: readonly boolean[], now: number): void {
-    const [answered, gaps] = [replies.filter(Boolean).length, countGaps(replies)]
+    const answered = replies.filter(Boolean).length
+    const gaps = countGaps(replies)
     test.rounds++
     if (1 - answered / replies.length > HEAVY_SHARE && !test.isSecondTry) {
       if (gaps > 1) this.limitedAt = now

@@ -21,7 +21,9 @@ import { RoundRunner } from './round-runner.ts'
 import { readProberState, writeProberState } from './state-file.ts'
 
 /** Times are counted in ticks of one probe period, which do not pass while the agent is paused. */
-const [MIN_PROCESS_TICKS, MAX_SILENT_TICKS, FORMER_GATEWAY_TICKS] = [2, 6, 8]
+const MIN_PROCESS_TICKS = 2
+const MAX_SILENT_TICKS = 6
+const FORMER_GATEWAY_TICKS = 8
 
 interface ProberOptions {
   readonly sink: RowSink

@@ -4,7 +4,8 @@ import { LOSS_ROUND_MS, REGULAR_RATE } from './loss-verifier.ts'
 import type { PairMonitor } from './pair-monitor.ts'
 
 /** In requests per second: the regular and the extra ones together, and the extra ones alone. */
-const [MAX_TOTAL_RATE, MAX_EXTRA_RATE] = [16.5, 12]
+const MAX_TOTAL_RATE = 16.5
+const MAX_EXTRA_RATE = 12
 /** An agent with few pairs adds these rates, or a first loss would take minutes to occur. */
 const PATROL_RATES_BY_PAIR_COUNT = [0, 2, 1.5, 1, 1, 1]
 /**
@@ -13,7 +14,8 @@ const PATROL_RATES_BY_PAIR_COUNT = [0, 2, 1.5, 1, 1, 1]
  */
 const TARGET_RATES = { host: Infinity, loopback: 80, vtep: 80, gateway: 48 }
 /** A small network has a full mesh, with as many sources as pairs. A large one has up to this many. */
-const [MAX_FULL_MESH_PAIRS, MAX_SOURCES] = [16, 32]
+const MAX_FULL_MESH_PAIRS = 16
+const MAX_SOURCES = 32
 /** More would only delay the notice of a recovery. The other ends report further pairs. */
 const MAX_CONFIRMED_PAIRS = 2
 const LARGE_INTERVAL_MS = 500

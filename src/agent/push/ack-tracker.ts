@@ -53,7 +53,8 @@ export class AckTracker {
     if (seq < this.acknowledgedSeq)
       throw new Error(`the store went back from batch ${this.acknowledgedSeq} to batch ${seq}`)
     const { checkpoints } = this
-    const [time, marker] = [performance.now(), flush?.marker]
+    const time = performance.now()
+    const marker = flush?.marker
     if (!this.flush) for (const checkpoint of checkpoints) checkpoint.marker = marker
     this.flush = flush
     this.acknowledgedSeq = seq

@@ -182,7 +182,8 @@ export class Pusher {
 
   /** Returns the delay before the next connection attempt, in milliseconds. */
   private reportSessionError(ip: string, error: unknown): number {
-    const [message, tried] = [errorMessage(error), toFailedAttempt(ip, error)]
+    const message = errorMessage(error)
+    const tried = toFailedAttempt(ip, error)
     if (error instanceof HostnameConflictError) {
       const details = error instanceof ApprovalRequiredError ? { asks: true as const } : {}
       this.status.report('refused', message, tried, details)

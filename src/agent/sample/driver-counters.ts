@@ -30,7 +30,9 @@ export function buildDriverCountersCommand(ports: readonly string[]): ExecComman
 export function parseDriverCounters(output: string): SampleData['driver'] {
   const ports = new Map<string, DriverSample>()
   for (const section of output.split(/^port /m).slice(1)) {
-    const [names, values, repeats] = [[] as string[], [] as number[], new Map<string, number>()]
+    const names = [] as string[]
+    const values = [] as number[]
+    const repeats = new Map<string, number>()
     for (const [, name, value] of section.matchAll(/^ *([!-~][ -~]{0,99}): (\d+)$/gm)) {
       const count = (repeats.get(name!) ?? 0) + 1
       repeats.set(name!, count)

@@ -75,7 +75,8 @@ export class InterfaceCounterSampler {
 
   private readLink(name: string): LinkFields {
     const read = (file: string) => Number(readShortFile(`/sys/class/net/${name}/${file}`) || Number.NaN)
-    const [changes, known] = [read('carrier_changes'), this.links.get(name)]
+    const changes = read('carrier_changes')
+    const known = this.links.get(name)
     if (known?.carrier_changes === changes) return known
     const speed = read('speed')
     const link = {

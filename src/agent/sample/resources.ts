@@ -40,7 +40,8 @@ export class ResourceMeter {
   }
 
   private measureCpu(): number | undefined {
-    const [before, after] = [this.cpu, parseCpuTimes(this.read('/proc/stat'))]
+    const before = this.cpu
+    const after = parseCpuTimes(this.read('/proc/stat'))
     this.cpu = after
     if (!before || !after || after.total <= before.total) return undefined
     // The kernel's iowait can decrease.

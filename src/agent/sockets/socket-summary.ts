@@ -42,7 +42,8 @@ const toText = (bytes: string): string => formatIp(parseAddressBytes(bytes))
 
 /** The same /16 or, in IPv6, the same /32 is the same organization. It runs for every accepted socket. */
 function isOutside(remote: string, local: string): boolean {
-  const [first, second] = [remote.charCodeAt(0), remote.charCodeAt(1)]
+  const first = remote.charCodeAt(0)
+  const second = remote.charCodeAt(1)
   if (remote.length === 16) return first >> 5 === 1 && !remote.startsWith(local.slice(0, 4))
   if (first === 10 || first === 127 || remote.startsWith(local.slice(0, 2))) return false
   return !isPrivate(`${first}.${second}.`) && !(first === 169 && second === 254)
@@ -89,7 +90,8 @@ export class SocketSummary {
     })
     await this.visitSockets(TCP_STATES.connected, (socket) => {
       const { localPort, remotePort } = socket
-      const [local, remote] = [socket.readAddress('local'), socket.readAddress('remote')]
+      const local = socket.readAddress('local')
+      const remote = socket.readAddress('remote')
       if (ports.has(localPort)) {
         acceptingPorts.add(localPort)
         if (isOutside(remote, local)) this.note('outside', local, '', localPort)
@@ -106,7 +108,8 @@ export class SocketSummary {
   }
 
   private note(kind: Kind, local: string, remote: string, port: number, doubtfulPort?: number): void {
-    const [seen, key] = [this.seen[kind], `${port} ${local}${remote}`]
+    const seen = this.seen[kind]
+    const key = `${port} ${local}${remote}`
     const known = seen.get(key)
     if (known) {
       known.count += Number(known.lastSample < this.sampleCount)
@@ -114,7 +117,8 @@ export class SocketSummary {
       if (known.doubtfulPort !== doubtfulPort) known.doubtfulPort = undefined
     } else if (seen.size >= MAX_TRACKED) this.truncatedAt = this.sampleCount
     else {
-      const [address, peer] = [toText(local), remote ? toText(remote) : null]
+      const address = toText(local)
+      const peer = remote ? toText(remote) : null
       const isWanted =
         kind === 'listen'
           ? isRouted(address) || !/[^\0]/.test(local)
@@ -130,7 +134,8 @@ export class SocketSummary {
 
   /** At the limit, the oldest rows stay. */
   private listRows(kind: Kind): Row[] {
-    const [seen, rows] = [this.seen[kind], [] as Row[]]
+    const seen = this.seen[kind]
+    const rows = [] as Row[]
     const isFull = seen.size >= MAX_TRACKED
     for (const [key, { row, count, lastSample, doubtfulPort }] of seen) {
       const idle = this.sampleCount - lastSample

@@ -30,7 +30,8 @@ export async function readBirdSource(
   signal: AbortSignal,
   runDirs = BIRD_RUN_DIRS,
 ): Promise<SourceReadResult> {
-  let [text, socketPath] = ['', '']
+  let text = ''
+  let socketPath = ''
   let gap: string | undefined
   const pids = new Set<number>()
   try {
@@ -74,7 +75,8 @@ async function queryBird(path: string, source: BirdSource, pids: Set<number>, si
   const pending = ['restrict', ...source.commands]
   let { listFollowUps } = source
   const socket = connect({ path, signal }).setEncoding('utf8')
-  let [text, rest] = ['', '']
+  let text = ''
+  let rest = ''
   try {
     await once(socket, 'connect')
     // The PID is 0 for a daemon outside the agent's PID namespace.

@@ -186,7 +186,9 @@ export class NetlinkMonitor implements NetlinkEventQueue {
         for (const name of names) missed.add(name)
       },
       onDrained: () => {
-        const [triggers, pendingEvents, lost] = [changed, events, missed]
+        const triggers = changed
+        const pendingEvents = events
+        const lost = missed
         changed = new Set()
         missed = new Set()
         events = []

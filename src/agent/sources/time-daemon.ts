@@ -70,7 +70,8 @@ async function queryNtpd(exchange: Exchange): Promise<TimeDaemonReply> {
 
 /** Returns the values in the order of `names`. Association 0 is the system. */
 async function readNtpVariables(exchange: Exchange, association: number, names: string[]): Promise<string[]> {
-  const [list, sequence] = [names.join(), randomInt(1, 2 ** 16)]
+  const list = names.join()
+  const sequence = randomInt(1, 2 ** 16)
   const request = Buffer.alloc(NTP_HEADER_BYTES + 4 * Math.ceil(list.length / 4))
   request.set([NTP_VERSION_2_MODE_6, NTP_READ_VARIABLES])
   request.writeUInt16BE(sequence, 2)
@@ -114,7 +115,8 @@ const CHRONY_LEAP_UNSYNCHRONIZED = 3
 const CHRONY_LOCAL_REFID = 0x7f7f0101
 
 async function queryChronyd(exchange: Exchange): Promise<TimeDaemonReply> {
-  const [at, sequence] = [CHRONY_REPLY_OFFSETS, randomInt(2 ** 32)]
+  const at = CHRONY_REPLY_OFFSETS
+  const sequence = randomInt(2 ** 32)
   const request = Buffer.alloc(CHRONY_TRACKING_BYTES)
   request.set(CHRONY_REQUEST_HEADER)
   request.writeUInt32BE(sequence, 8)

@@ -58,7 +58,8 @@ async function readAllAsics(
   let text = ''
   // One at a time, because all FRR sources are polled at once and each call starts a Docker client.
   for (let asic = 0; asic < asicCounts.get(vtysh)! && !signal.aborted; asic++) {
-    const [name, key] = [`asic${asic}`, toCacheKey(vtysh, source, asic)]
+    const name = `asic${asic}`
+    const key = toCacheKey(vtysh, source, asic)
     const result = await runCached(vtysh, source, asic, timeoutMs, signal)
     if (result.kind === 'absent') return result
     if (result.kind === 'failed') {

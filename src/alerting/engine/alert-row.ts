@@ -144,7 +144,8 @@ export function describeAlert(
   const listed = { ...alert, ...listConditions(members, graph) }
   if (current.length === 0)
     return now - (alert.clearedAt ?? now) >= NEW_OUTAGE_PAUSE_MS ? { ...listed, lostNodeCount: 0 } : listed
-  const [impact, faults] = [measureExtent(current, graph), listOwnFaults(members)]
+  const impact = measureExtent(current, graph)
+  const faults = listOwnFaults(members)
   const { cause: known, labels: fixedLabels, plannedOn: _plannedOn, ...rest } = listed
   const plannedOn = findPlannedNode(alert, members, context, impact.fixedSeverity)
   const cause = context.findCause(alert.id) ?? known

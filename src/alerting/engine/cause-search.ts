@@ -92,7 +92,8 @@ export class CauseSearch {
     const newestFirst = [...outages.values()].sort((a, b) => b.start.time - a.start.time)
     const firstByAlert = new Map(newestFirst.map(({ alertId, id }) => [alertId, id]))
     for (const outage of outages.values()) {
-      const [{ id, alertId = '', start }, detectedAt] = [outage, getDetectionTime(outage)]
+      const { id, alertId = '', start } = outage
+      const detectedAt = getDetectionTime(outage)
       const { cause, since = 0 } = alerts.get(alertId) ?? {}
       const isSameOnset = Math.abs(since - start.time) <= ONSET_MS + (detectedAt - start.time)
       // The search for its alert goes first.

@@ -255,7 +255,8 @@ export class ConditionTable {
 
 /** A fault has had its effects once all tables are polled, so further unknown paths have another cause. */
 function hasNewDoubt(member: TrackedCondition, condition: AlertCondition, now: number): boolean {
-  const [before, after] = [getDiagnosis(member.condition).doubt, getDiagnosis(condition).doubt]
+  const before = getDiagnosis(member.condition).doubt
+  const after = getDiagnosis(condition).doubt
   if (!member.causes || !before || !after || before === after) return false
   return now - member.detectedAt > ONSET_MS && !new Set(after.to).isSubsetOf(new Set(before.to))
 }
@@ -266,7 +267,8 @@ function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], gr
     gap && diagnosis?.gap?.target === gap.target ? diagnosis.gap.nodes : [],
   )
   if (gap && parts.length > 0) return new Set(gap.nodes).isSubsetOf(new Set(parts))
-  const [source = '', target = ''] = [loss!.from[0], loss!.to[0]]
+  const source = loss!.from[0] ?? ''
+  const target = loss!.to[0] ?? ''
   const measureProgress = ({ hostname, diagnosis }: AlertCondition) =>
     Math.min(
       ...(diagnosis?.gap?.nodes ?? [hostname]).map(

@@ -50,7 +50,8 @@ export function listFailedEdges(
     return peer === undefined ? [] : { member, ends: [member.condition.hostname, peer] as const }
   })
   return [...Map.groupBy(reports, ({ ends }) => formatEdge(...ends))].map(([id, group]) => {
-    const [{ ends }, own] = [group[0]!, group.map(({ member }) => member)]
+    const { ends } = group[0]!
+    const own = group.map(({ member }) => member)
     const downPorts = own
       .filter((member) => isOpen(member) && isCableDead(member))
       .map(({ condition }) =>
@@ -134,7 +135,8 @@ export class CutFinder {
    * at which no loss begins is further upstream, and may have used any of the gap's hops.
    */
   followLastPaths(gap: RouteGap): (node: string) => Cut | undefined {
-    const [edges, users] = [gap.edges ?? [], new Set(gap.edgeUsers)]
+    const edges = gap.edges ?? []
+    const users = new Set(gap.edgeUsers)
     const hops = Map.groupBy(edges, ([from]) => from)
     const follow = (starts: Iterable<string>) => {
       const failed: FailedEdge[] = []
@@ -180,7 +182,8 @@ export class CutFinder {
   /** Finds the boundary of the smaller of two nodes' islands, or else the edge between the two. */
   private findByCables(a: string, b: string): Cut | undefined {
     if (this.edges.length === 0) return undefined
-    const [near, far] = [this.listIslands(a), this.listIslands(b)]
+    const near = this.listIslands(a)
+    const far = this.listIslands(b)
     if (near.some(({ nodes }) => nodes.has(b)) || !this.findComponent(a).has(b)) {
       const edge = this.findEdge(a, b)
       return edge && toCut([edge])

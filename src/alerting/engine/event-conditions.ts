@@ -59,7 +59,8 @@ export function isLasting({ type }: EventWithoutId, { key }: LoggedChange): bool
 /** Builds the condition that a problem event begins. Its peer is the name that the row gives, if any. */
 export function toEventCondition(event: EventWithoutId, change: LoggedChange): AlertCondition {
   const { type, subject, severity, hostname, message, time } = event
-  const [before, after] = [parseLoggedRow(change.before), parseLoggedRow(change.after)]
+  const before = parseLoggedRow(change.before)
+  const after = parseLoggedRow(change.after)
   const getField = (field: string) => formatFieldForEvent(after, field) ?? formatFieldForEvent(before, field)
   const peerName = getField('peerName')
   // An unnumbered BGP neighbor is named after its interface.

@@ -245,6 +245,7 @@ function parseLldpKey(key: string, hosts: ReadonlySet<string>): [port: string, n
     1,
     words.findIndex((word, i) => i > 0 && i < words.length - 1 && isHost(word.toLowerCase())),
   )
-  const [port, peerInterface] = [words.slice(0, at).join(' '), words.slice(at + 1).join(' ')]
+  const port = words.slice(0, at).join(' ')
+  const peerInterface = words.slice(at + 1).join(' ')
   return [port, { peerHostname: words[at] ?? '', peerInterface: truncatePrintable(peerInterface) }]
 }

@@ -31,7 +31,8 @@ export function listConditions(
     links.get(toPort(member))?.some((link) => isOpen(link) || !isOpen(member))
   const isIncidental = (member: TrackedCondition) =>
     getKind(member) === 'single-path' || (getDiagnosis(member.condition).gap && !findUserLoss(member, graph))
-  const [rows, details] = [new Map<string, StoredCondition>(), [] as StoredCondition[]]
+  const rows = new Map<string, StoredCondition>()
+  const details = [] as StoredCondition[]
   for (const views of splitIntoFaults(members.toSorted(compareMembers))) {
     const [lead, ...others] = views.map(toStoredCondition) as [StoredCondition, ...StoredCondition[]]
     const isLink = getKind(views[0]!) === 'link-down'

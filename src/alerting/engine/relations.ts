@@ -240,7 +240,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   }),
   'session-down': (facts, cuts) => {
     const { hostname, peer, interface: port } = facts
-    const [edge, ends] = [listCutEdge(facts, cuts), listEnds(facts)]
+    const edge = listCutEdge(facts, cuts)
+    const ends = listEnds(facts)
     // The graph cannot tell what a session without an edge carries, and other protocols show later than
     // routes.
     const isVague = edge.length === 0 || peer === undefined || facts.protocol !== 'BGP'

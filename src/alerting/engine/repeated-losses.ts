@@ -44,7 +44,8 @@ export function findEarlierFaults(
 }
 
 function listLostPairs(member: TrackedCondition, graph: NetworkGraph): readonly LostPairs[] {
-  const [{ loss }, path] = [getDiagnosis(member.condition), member.condition.examplePath]
+  const { loss } = getDiagnosis(member.condition)
+  const path = member.condition.examplePath
   if (!loss || !path) return []
   const scope = formatScope(path.to, path.vrf)
   if (loss.prefix === undefined) return (loss.parts ?? [loss]).map((part) => ({ scope, ...part }))

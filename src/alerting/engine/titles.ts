@@ -55,7 +55,8 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
   if (diagnosis?.kind !== 'session-down')
     return { hostname, title: diagnosis?.title ?? message, namedNodes: listTitleNodes(lead) }
   const own = views.filter((view) => view.hostname === hostname)
-  const [port, peer] = [own.find((view) => view.interface)?.interface, own.find((view) => view.peer)?.peer]
+  const port = own.find((view) => view.interface)?.interface
+  const peer = own.find((view) => view.peer)?.peer
   const { vrf = 'default', neighbor } = diagnosis.session ?? {}
   const remote = peer ?? (neighbor === port ? undefined : neighbor)
   const state = !diagnosis.isShut ? 'is down' : lead.source === 'event' ? 'is gone' : 'is shut down'

@@ -86,7 +86,8 @@ export function listReported(members: Iterable<TrackedCondition>, source: string
 
 /** An operator accepts what the alert showed, and no more. */
 export function isWorse(current: AlertCondition, accepted: AlertCondition): boolean {
-  const [now, then] = [getDiagnosis(current), getDiagnosis(accepted)]
+  const now = getDiagnosis(current)
+  const then = getDiagnosis(accepted)
   if (now.kind !== then.kind) return getCausalRank(current) < getCausalRank(accepted)
   if (current.scope === 'local') return getSeverityRank(current.severity) > getSeverityRank(accepted.severity)
   const listVictims = ({ kind, loss, doubt, gap, cutBy }: Diagnosis) =>

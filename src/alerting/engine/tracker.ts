@@ -193,7 +193,8 @@ export class AlertTracker {
       this.releaseLeftovers(members, isUnsilenced(id) ? 0 : LEFTOVER_MS, now),
     )
     const byPlacement = Map.groupBy(this.conditions.list(), (member) => this.isPlaced(member))
-    const [placed = [], loose = []] = [byPlacement.get(true), byPlacement.get(false)]
+    const placed = byPlacement.get(true) ?? []
+    const loose = byPlacement.get(false) ?? []
     if (loose.length + orphans.length === 0) return
     const explaining = placed.filter((member) => isOpen(member) || !isUnsilenced(member.alertId))
     const isQuiet = (id: string) => !this.isFiring(id) || covered.has(id)

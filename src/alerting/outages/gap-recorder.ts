@@ -26,7 +26,8 @@ export class GapRecorder {
     this.evaluatedUntil = coverage.until
     for (const [reason, gaps] of Map.groupBy(coverage.gaps, (gap) => gap.reason)) {
       const nodes = uniteNodes(gaps.flatMap((gap) => gap.nodes ?? []))
-      const [starts, ends] = [gaps.map((gap) => gap.start), gaps.map((gap) => gap.end ?? now)]
+      const starts = gaps.map((gap) => gap.start)
+      const ends = gaps.map((gap) => gap.end ?? now)
       const range = { start: Math.min(...starts), end: Math.max(...ends) }
       this.add({ ...range, reason, ...(nodes.count > 0 && { nodes: shortenNodes(nodes) }) }, now)
     }

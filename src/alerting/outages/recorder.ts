@@ -127,7 +127,8 @@ export class OutageRecorder {
     }
     const cause = findCause(builder.outage.id)
     if (cause) builder.setCause(cause)
-    const [{ outage }, written] = [builder, this.writes.get(builder)]
+    const { outage } = builder
+    const written = this.writes.get(builder)
     if (outage === written?.outage) return
     const isUrgent = (['end', 'cause', 'alertId'] as const).some(
       (field) => outage[field] !== written?.outage[field],

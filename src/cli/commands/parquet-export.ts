@@ -73,7 +73,8 @@ function isSafeToOverwrite(path: string): boolean {
   lstatSync(dirname(path))
   const stats = lstatSync(path, { throwIfNoEntry: false })
   if (!stats?.isFile()) return !stats
-  const [file, header] = [openSync(path, 'r'), Buffer.alloc(PARQUET_MAGIC.length)]
+  const file = openSync(path, 'r')
+  const header = Buffer.alloc(PARQUET_MAGIC.length)
   try {
     return readSync(file, header) === 0 || header.toString() === PARQUET_MAGIC
   } finally {

@@ -28,7 +28,8 @@ export async function readProfileFile(path: unknown): Promise<Profiles> {
 
 /** Runs `netq test profile ... walk`, which needs no server. */
 export async function testProfileOnWalk(args: QueryArguments, { io }: CommandContext): Promise<number> {
-  const [profiles, path] = [await readProfileFile(args.file), String(args['walk-file'])]
+  const profiles = await readProfileFile(args.file)
+  const path = String(args['walk-file'])
   await io.out(await loadBundle().testProfilesOnWalk(path, readUserFile(path), profiles).catch(refuse))
   return EXIT_STATUS.success
 }

@@ -161,7 +161,8 @@ export function createCommandPrefixTest(commands: readonly CliCommand[]): Comman
   // Every candidate command asks about the same few words.
   const results = new Map<string, boolean>()
   return (words) => {
-    const [key, text] = [words.join('\0'), words.join(' ')]
+    const key = words.join('\0')
+    const text = words.join(' ')
     const isPrefix =
       results.get(key) ??
       commands.some(

@@ -54,7 +54,8 @@ export async function postToDaemon(
   const request = { path, headers, body: JSON.stringify(json), ...timeouts }
   try {
     const { getHeader, ...response } = await requestUnixSocket(socketPath, request)
-    const [warning, exit] = [getHeader(WARNING_HEADER), getHeader(EXIT_STATUS_HEADER)]
+    const warning = getHeader(WARNING_HEADER)
+    const exit = getHeader(EXIT_STATUS_HEADER)
     return {
       ...response,
       contentType: getHeader('content-type') ?? '',

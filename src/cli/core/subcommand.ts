@@ -17,7 +17,8 @@ export async function captureCommand(
   words: readonly string[],
   context: CommandContext,
 ): Promise<{ readonly status: number; readonly out: string; readonly err: string }> {
-  const [out, err]: [Buffer[], string[]] = [[], []]
+  const out: Buffer[] = []
+  const err: string[] = []
   const status = await runSubcommand(words, {
     ...context,
     io: {

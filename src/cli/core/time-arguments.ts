@@ -18,7 +18,8 @@ const OVER_A_YEAR_MS = 400 * 86_400_000
  * such as `05:12` that need a clock, are left to the server: a switch's clock may be wrong.
  */
 export function toPortableTimes(args: QueryArguments, now: number): QueryArguments {
-  const [result, zoned] = [{ ...args }, shareQueryZone(args, now)]
+  const result = { ...args }
+  const zoned = shareQueryZone(args, now)
   for (const name of TIME_VALUES) {
     const text = zoned[name]
     if (typeof text !== 'string' || isSnapshotName(String(args[name]))) continue

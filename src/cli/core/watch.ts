@@ -11,7 +11,9 @@ const SLOW_RESPONSE_MS = 2000
 /** ANSI sequences that enter the alternate screen and hide the cursor, and that undo this. */
 const ENTER_ALT_SCREEN = '\x1b[?1049h\x1b[?25l'
 const LEAVE_ALT_SCREEN = '\x1b[?25h\x1b[?1049l'
-const [HOME, CLEAR_LINE, CLEAR_BELOW] = ['\x1b[H', '\x1b[K', '\x1b[J']
+const HOME = '\x1b[H'
+const CLEAR_LINE = '\x1b[K'
+const CLEAR_BELOW = '\x1b[J'
 
 interface RunOutput {
   readonly text: string

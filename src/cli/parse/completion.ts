@@ -64,7 +64,9 @@ export async function completeCommandLine(
   const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
   if (quote && typed.includes(quote)) return []
   const before: string[] = []
-  let [expectsTarget, expectsSite, on] = [false, false, '']
+  let expectsTarget = false
+  let expectsSite = false
+  let on = ''
   for (const word of words.slice(0, -1)) {
     if (word === '--on') expectsTarget = true
     else if (expectsTarget && word === '=') continue

@@ -113,7 +113,8 @@ function toSession(peer: Fields, bgp: ConfigSection | undefined): BgpSession {
     capabilities.length === 0
       ? undefined
       : toSortedSet(capabilities.flatMap(([family, flags]) => (toBoolean(getAt(flags, flag)) ? family : [])))
-  const [sent, received] = [listFamilies('advertised'), listFamilies('received')]
+  const sent = listFamilies('advertised')
+  const received = listFamilies('received')
   const prefixes = Object.entries(PREFIX_FIELDS).flatMap(([family, field]) => {
     const count = toInteger(peer[field])
     // A family that is not in use has the count 0 too.

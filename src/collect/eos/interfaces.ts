@@ -71,7 +71,8 @@ export const parseInterfaces = memoizeLast((outputs: EosOutputs): ParsedEntries<
   const entries = toEntries(requireObject(outputs.interfaces, 'interfaces'))
   requireValue(entries[0], 'interfaces')
   return parseEach(entries, ([key, entry]): EosInterface => {
-    const [name, fields] = [requireValue(toInterfaceName(key), 'name'), toObject(entry)]
+    const name = requireValue(toInterfaceName(key), 'name')
+    const fields = toObject(entry)
     const section = sections.get(name)
     const state = requireValue(toText(fields.lineProtocolStatus), '"lineProtocolStatus"')
     const group = findSetting(section, /^channel-group (\d+) /)

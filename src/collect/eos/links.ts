@@ -99,7 +99,8 @@ const HARDWARE_FIELDS = {
 export function parseCounters(
   ports: readonly EosInterface[],
 ): Pick<PollResult, 'counters' | 'hardwareCounters'> {
-  const [counters, hardwareCounters] = [new Map<string, PortCounters>(), new Map<string, HardwareSample>()]
+  const counters = new Map<string, PortCounters>()
+  const hardwareCounters = new Map<string, HardwareSample>()
   for (const port of ports.filter(isPort)) {
     const totals = toObject(port.fields.interfaceCounters)
     const fields = { ...toObject(totals.inputErrorsDetail), ...totals }
@@ -144,7 +145,8 @@ export function parseLldp({ lldp }: EosOutputs): ParsedRows {
     const neighbor = toObject(entry)
     const info = toObject(neighbor.neighborInterfaceInfo)
     const id = requireValue(unquote(info.interfaceId_v2 ?? info.interfaceId), '"interfaceId"')
-    const [description, chassis] = [unquote(info.interfaceDescription), unquote(neighbor.chassisId)]
+    const description = unquote(info.interfaceDescription)
+    const chassis = unquote(neighbor.chassisId)
     const portMac = info.interfaceIdType === 'interfaceName' ? undefined : toDottedMac(id)
     const peerChassisId = toDottedMac(chassis) ?? chassis
     // Junos sends its ifIndex as the ID.

@@ -20,7 +20,8 @@ function findPeerName(outputs: EosOutputs, peerLink: string | undefined): string
 export function parseMlag(outputs: EosOutputs): ParsedRows {
   const mlag = toObject(outputs.mlag)
   const state = requireValue(toText(mlag.state), '"state"')
-  const [domain, peerInterface] = [toText(mlag.domainId), toInterfaceName(mlag.peerLink)]
+  const domain = toText(mlag.domainId)
+  const peerInterface = toInterfaceName(mlag.peerLink)
   if (state === 'disabled' && !(domain && peerInterface)) return { rows: [] }
   const bonds = toEntries(getAt(outputs.mlagInterfaces, 'interfaces')).flatMap(([, entry]) => {
     const { localInterface, localInterfaceStatus, status } = toObject(entry)

@@ -58,7 +58,8 @@ export function parseOspf(outputs: EosOutputs): ParsedRows | undefined {
   ]
   const links = new Map(listKnownInterfaces(outputs).map((item) => [item.name, item]))
   const toRow = ({ vrf, instanceId, name: key, entry }: (typeof ports)[number]) => {
-    const [name, fields] = [requireValue(toInterfaceName(key), 'interface'), toObject(entry)]
+    const name = requireValue(toInterfaceName(key), 'interface')
+    const fields = toObject(entry)
     const type = name.startsWith('Loopback') ? 'Loopback' : NETWORK_TYPES.get(fields.interfaceType)
     const passive = toBoolean(fields.passive)
     const row = toOspfRow(OSPF_DAEMON, name, adjacent, {

@@ -48,7 +48,8 @@ function toTemperatureRow(sensor: Fields): PartialRow | [] {
   const row = toStatusRow('temp', sensor.name, sensor.hwStatus, sensor.description)
   if (sensor.hwStatus !== 'ok') return row
   const celsius = requireValue(toNumber(sensor.currentTemperature), '"currentTemperature"')
-  const [high, critical] = [toNumber(sensor.overheatThreshold), toNumber(sensor.criticalThreshold)]
+  const high = toNumber(sensor.overheatThreshold)
+  const critical = toNumber(sensor.criticalThreshold)
   if (critical && celsius >= critical) return { ...row, state: 'crit', message: `at or above ${critical} °C` }
   if (high && celsius >= high) return { ...row, state: 'high', message: `at or above ${high} °C` }
   return toBoolean(sensor.inAlertState) ? { ...row, state: 'high', message: 'it is in the alert state' } : row
@@ -70,7 +71,8 @@ export function parseSensors(outputs: EosOutputs): ParsedRows | undefined {
 /** Fans have no samples, because EOS gives their speed as a percentage. */
 export function parseSensorSamples(outputs: EosOutputs): SensorSample[] {
   const toSample = (fields: Fields, quantity: SensorSample['quantity'], key: string) => {
-    const [name, value] = [toText(fields.name), toNumber(fields[key])]
+    const name = toText(fields.name)
+    const value = toNumber(fields[key])
     return name && value !== undefined ? [{ name, quantity, value }] : []
   }
   const thermometers = listThermometers(outputs).filter(({ hwStatus }) => hwStatus === 'ok')

@@ -82,7 +82,8 @@ export function createVlanLookup(outputs: EosOutputs): (item: EosInterface) => I
 
 export function parseVlans(outputs: EosOutputs): ParsedRows {
   const existing = listVlanIds(requireObject(outputs.vlans, 'vlans'))
-  const [getVlans, known] = [createVlanLookup(outputs), new Set(existing)]
+  const getVlans = createVlanLookup(outputs)
+  const known = new Set(existing)
   const carriers = parseInterfaces(outputs)
     .items.filter(({ name }) => !name.includes('.'))
     .map((item) => ({

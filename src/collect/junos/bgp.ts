@@ -41,7 +41,8 @@ const splitEndpoint = (text: string | undefined) => text?.replace(/\+\d+/, '').s
 function countPrefixes(peer: unknown, vrf: string): Map<string, number> {
   const prefixes = new Map<string, number>()
   for (const rib of listElements(peer, 'bgp-rib')) {
-    const [name = '', count] = [getText(rib, 'name'), getInteger(rib, 'received-prefix-count')]
+    const name = getText(rib, 'name') ?? ''
+    const count = getInteger(rib, 'received-prefix-count')
     const unicast = name.endsWith('inet6.0') ? 'ipv6Unicast' : 'ipv4Unicast'
     const family = findTableVrf(name) === vrf ? unicast : VPN_TABLES.get(name)
     if (family && count !== undefined) prefixes.set(family, count)
@@ -60,7 +61,8 @@ function toSession(peer: unknown): BgpSession {
   // Older releases name the instance only in the session's tables.
   const vrf =
     toVrf(getText(peer, 'peer-cfg-rti')) ?? findTableVrf(getText(peer, 'bgp-rib', 'name')) ?? DEFAULT_VRF
-  const [error, flaps] = [getText(peer, 'last-error'), getInteger(peer, 'flap-count')]
+  const error = getText(peer, 'last-error')
+  const flaps = getInteger(peer, 'flap-count')
   const sent = getText(options, 'address-families') ?? getText(peer, 'peer-restart-nlri-configured')
   const hasBfd = getText(peer, 'bgp-bfd', 'bfd-configuration-state') === 'enabled'
   return {

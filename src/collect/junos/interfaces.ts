@@ -86,12 +86,14 @@ export const parseInterfaces = memoizeLast((outputs: JunosOutputs): ParsedEntrie
   requireValue(entries[0], 'interfaces')
   return parseEach<unknown, JunosInterface>(entries, (element) => {
     const name = requireText(element, 'name')
-    const [type, config] = [findPhysicalType(name), sections.get(name)]
+    const type = findPhysicalType(name)
+    const config = sections.get(name)
     const isEnabled = requireText(element, 'admin-status') === 'up'
     const isUp = isEnabled && requireText(element, 'oper-status') === 'up'
     const unitSections = findSections(config, /^unit (\d+)$/)
     const units = listElements(element, 'logical-interface').flatMap((unit): JunosInterface[] => {
-      const [unitName, families] = [getText(unit, 'name'), listIpFamilies(unit)]
+      const unitName = getText(unit, 'name')
+      const families = listIpFamilies(unit)
       const unitType = unitName && getUnitType(unitName, type)
       const isUsed = unitType || families.some((family) => hasElement(family, 'interface-address'))
       if (!unitName || families.length === 0 || !isUsed) return []
@@ -110,7 +112,8 @@ export const parseInterfaces = memoizeLast((outputs: JunosOutputs): ParsedEntrie
     })
     if (!type) return units
     const bundle = getText(element, 'logical-interface', 'address-family', 'ae-bundle-name')
-    const [mtu, bond] = [getPortMtu(element, units), bundle && toPortName(bundle)]
+    const mtu = getPortMtu(element, units)
+    const bond = bundle && toPortName(bundle)
     return [
       { name, type, isUp, isEnabled, vrf: getVrf(name), mtu, element, config, families: [], bond },
       ...units,

@@ -28,7 +28,8 @@ const readLacp = ({ lacp }: JunosOutputs) =>
 
 export function parseLinks(outputs: JunosOutputs): ParsedRows {
   const { items, leftOut } = parseInterfaces(outputs)
-  const [getVlans, lacp] = [createVlanLookup(outputs), readLacp(outputs)]
+  const getVlans = createVlanLookup(outputs)
+  const lacp = readLacp(outputs)
   const membersByBond = Map.groupBy(items, ({ bond }) => bond)
   const isActive = ({ name, isUp }: JunosInterface) => isUp && lacp.get(name) !== false
   const toRow = (item: JunosInterface) => {
@@ -106,7 +107,8 @@ function readCounters<T>(port: unknown, paths: CounterPaths, convert: (digits: s
 }
 
 export function parseCounters(outputs: JunosOutputs): Pick<PollResult, 'counters' | 'hardwareCounters'> {
-  const [counters, hardwareCounters] = [new Map<string, PortCounters>(), new Map<string, HardwareSample>()]
+  const counters = new Map<string, PortCounters>()
+  const hardwareCounters = new Map<string, HardwareSample>()
   for (const port of listElements(outputs.counters, 'interface-information', 'physical-interface')) {
     const name = getText(port, 'name') ?? ''
     if (!['swp', 'eth'].includes(findPhysicalType(name) ?? '')) continue

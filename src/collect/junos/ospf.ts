@@ -25,7 +25,8 @@ const NETWORK_TYPES: ReadonlyMap<unknown, string> = new Map(
 /** Reads the response for all instances, or that for the global one. */
 function listEntries(output: unknown, kind: 'neighbor' | 'interface'): { vrf: string; entry: unknown }[] {
   if (isNotRunning(output)) return []
-  const [root, key] = [`ospf-${kind}-information`, `ospf-${kind}`]
+  const root = `ospf-${kind}-information`
+  const key = `ospf-${kind}`
   if (hasElement(output, root))
     return listElements(output, root, key).map((entry) => ({ vrf: DEFAULT_VRF, entry }))
   return requireEntries(output, `${root}-all`, `ospf-instance-${kind}`).flatMap((instance) => {
@@ -53,7 +54,8 @@ export function parseOspf({ ospfNeighbors, ospfInterfaces, ospf }: JunosOutputs)
   ]
   const routerId = toIp(getText(ospf, 'ospf-overview-information', 'ospf-overview', 'ospf-router-id'))
   const toRow = ({ vrf, entry }: (typeof units)[number]) => {
-    const [name, state] = [requireText(entry, 'interface-name'), getText(entry, 'ospf-interface-state')]
+    const name = requireText(entry, 'interface-name')
+    const state = getText(entry, 'ospf-interface-state')
     const type = name.startsWith('lo0.') ? 'Loopback' : NETWORK_TYPES.get(getText(entry, 'interface-type'))
     const passive = hasElement(entry, 'passive')
     const row = toOspfRow(OSPF_DAEMON, name, adjacent, {

@@ -75,7 +75,8 @@ function createFloodLookup({ remoteVteps }: JunosOutputs): (vni: number) => stri
 /** Returns undefined for a VTEP without EVPN, whose VNIs these commands do not report. */
 function listVnis(outputs: JunosOutputs): ParsedEntries<Vni> | undefined {
   requireEntries(outputs.evpn, 'evpn-instance-information', 'evpn-instance')
-  const [instances, contexts] = [listInstances(outputs), listContexts(outputs)]
+  const instances = listInstances(outputs)
+  const contexts = listContexts(outputs)
   if (instances.length + contexts.length === 0 && findVtepAddress(outputs)) return undefined
   const getFloodList = createFloodLookup(outputs)
   const toLayer2 = (instance: unknown, domain: unknown): Vni => {
@@ -106,7 +107,8 @@ function listVnis(outputs: JunosOutputs): ParsedEntries<Vni> | undefined {
 }
 
 export function parseVxlan(outputs: JunosOutputs): ParsedRows | undefined {
-  const [vnis, vtepIp] = [listVnis(outputs), findVtepAddress(outputs)]
+  const vnis = listVnis(outputs)
+  const vtepIp = findVtepAddress(outputs)
   const toRow = ({ vni, vlan, remoteVteps }: Vni) => ({
     ...{ vni, vlan, vtepIp, interface: VTEP_LINK, protocol: 'EVPN' },
     replicationList: remoteVteps,
@@ -133,8 +135,10 @@ function listRouteTargets(config: ConfigSection | undefined, { instance, type }:
 }
 
 export function parseEvpn(outputs: JunosOutputs): ParsedRows | undefined {
-  const [vnis, vtepIp] = [listVnis(outputs), findVtepAddress(outputs)]
-  const [config, links] = [parseConfig(outputs.config), indexInterfaces(outputs)]
+  const vnis = listVnis(outputs)
+  const vtepIp = findVtepAddress(outputs)
+  const config = parseConfig(outputs.config)
+  const links = indexInterfaces(outputs)
   const toRow = (item: Vni) => {
     const { vni, type, instance, rd, svi, routerMac, remoteVteps } = item
     return {

@@ -81,7 +81,8 @@ const toNexthop = (hop: unknown) =>
 
 function toRouteRow(vrf: string, route: unknown, tunnels: Tunnels): PartialRow | [] {
   // Some forms have the length in an element of its own.
-  const [text, bits] = [requireText(route, 'rt-destination'), getInteger(route, 'rt-prefix-length')]
+  const text = requireText(route, 'rt-destination')
+  const bits = getInteger(route, 'rt-prefix-length')
   const destination = text.includes('/') || bits === undefined ? text : `${text}/${bits}`
   const { length } = requireValue(parsePrefix(destination), 'prefix')
   const address = destination.split('/')[0]!

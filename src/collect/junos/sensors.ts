@@ -29,7 +29,8 @@ function listSensors({ environment }: JunosOutputs): Sensor[] {
     let type: string | undefined
     return listElements(member, 'environment-information', 'environment-item').map((item) => {
       // Only the first item of a class may name it.
-      const [itemClass, name] = [getText(item, 'class'), getText(item, 'name')]
+      const itemClass = getText(item, 'class')
+      const name = getText(item, 'name')
       if (itemClass) type = TYPES.get(itemClass)
       return { name: name && [getText(member, 're-name') ?? [], name].flat().join(' '), type, item }
     })

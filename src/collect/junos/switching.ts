@@ -100,7 +100,8 @@ export function parseMacs({ macs }: JunosOutputs): ParsedRows {
     const address = get('mac-address', 'mac-address')
     // The entry for flooding.
     if (address === '*') return []
-    const [unit, vlan] = [get('mac-logical-interface', 'mac-interface'), get('vlan-id', 'mac-vlan-tag')]
+    const unit = get('mac-logical-interface', 'mac-interface')
+    const vlan = get('vlan-id', 'mac-vlan-tag')
     if (unit === 'Router' || /^(none|0)$/i.test(vlan)) return []
     const remote = isRemoteUnit(unit)
     return {

@@ -118,9 +118,11 @@ function toSession(peer: Fields, vrf: string, instance: Fields, bgp: ConfigSecti
     isUp && capabilities.length > 0
       ? toSortedSet(capabilities.filter((row) => toBoolean(row[flag])).map((row) => toFamily(row['af-name'])))
       : undefined
-  const [sent, received] = [listFamilies('af-advertised'), listFamilies('af-recvd')]
+  const sent = listFamilies('af-advertised')
+  const received = listFamilies('af-recvd')
   const prefixes = listRows(peer, 'peraf', 'persaf').flatMap((row) => {
-    const [family, count] = [toFamily(row['per-af-name']), toInteger(row.pfxrecvd)]
+    const family = toFamily(row['per-af-name'])
+    const count = toInteger(row.pfxrecvd)
     const isUsed = family && isUp && (count || (received?.includes(family) ?? true))
     return isUsed && count !== undefined ? [[family, count] as const] : []
   })

@@ -59,7 +59,8 @@ const convertText = (text: string): Fields[] =>
 
 /** The rows of `show ip interface` or its IPv6 twin. Older releases list the VRFs in a parallel table. */
 export function listIpInterfaces(output: unknown): { name?: string; vrf?: string; fields: Fields }[] {
-  const [rows, vrfs] = [listRows(output, 'intf'), listRows(output, 'vrf')]
+  const rows = listRows(output, 'intf')
+  const vrfs = listRows(output, 'vrf')
   return rows.map((fields, i) => {
     const parallel = vrfs.length === rows.length ? vrfs[i] : vrfs.length === 1 ? vrfs[0] : undefined
     const name = toInterfaceName(fields['intf-name'])
@@ -94,7 +95,8 @@ export const parseInterfaces = memoizeLast((outputs: NxosOutputs): ParsedEntries
   requireValue(entries[0], 'interfaces')
   return parseEach(entries, (fields): NxosInterface => {
     const name = requireValue(toInterfaceName(fields.interface), '"interface"')
-    const [section, brief] = [inheritProfile(sections.get(name), profiles), briefs.get(name) ?? {}]
+    const section = inheritProfile(sections.get(name), profiles)
+    const brief = briefs.get(name) ?? {}
     const type = TYPES.find(([pattern]) => pattern.test(name))?.[1]
     const group =
       /\d+$/.exec(toText(fields.eth_bundle ?? brief.portchan) ?? '')?.[0] ??

@@ -107,7 +107,8 @@ function toCount(value: unknown): number | bigint | undefined {
 export function parseCounters(
   ports: readonly NxosInterface[],
 ): Pick<PollResult, 'counters' | 'hardwareCounters'> {
-  const [counters, hardwareCounters] = [new Map<string, PortCounters>(), new Map<string, HardwareSample>()]
+  const counters = new Map<string, PortCounters>()
+  const hardwareCounters = new Map<string, HardwareSample>()
   for (const port of ports.filter(isPort)) {
     const { fields } = port
     const counts = Object.entries(COUNTER_FIELDS).map(([name, keys]) => {

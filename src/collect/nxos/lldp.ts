@@ -35,7 +35,8 @@ const toAdvertised = (value: unknown) => toText(toText(value)?.replace(/^(?:null
 export function parseLldp({ lldp }: NxosOutputs): ParsedRows {
   return buildRows(lldpTable, listNeighbors(lldp), (row) => {
     const id = requireValue(toText(row.port_id), '"port_id"')
-    const [portMac, description] = [toMac(id), toAdvertised(row.port_desc)]
+    const portMac = toMac(id)
+    const description = toAdvertised(row.port_desc)
     const peerChassisId = toMac(row.chassis_id) ?? toText(row.chassis_id)
     // Junos sends its ifIndex as the ID.
     const isName = row.port_type === 'Interface Name' || !(portMac || /^\d+$/.test(id))

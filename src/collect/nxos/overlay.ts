@@ -121,7 +121,8 @@ function listRouteTargets(section: ConfigSection | undefined, direction: string,
 export function parseEvpn(outputs: NxosOutputs): ParsedRows | undefined {
   const vnis = listVnis(outputs)
   if (!vnis) return undefined
-  const [config, vtep] = [parseConfig(outputs.config), findVtep(outputs)]
+  const config = parseConfig(outputs.config)
+  const vtep = findVtep(outputs)
   const links = new Map(parseInterfaces(outputs).items.map((item) => [item.name, item]))
   const vrfSections = joinSections(config, /^vrf context (\S+)$/)
   const vniSections = joinSections(joinSections(config, /^(evpn)$/).get('evpn'), /^vni (\d+) l2$/)

@@ -55,7 +55,8 @@ export function parseSensors(outputs: NxosOutputs): ParsedRows | undefined {
 
 export function parseSensorSamples(outputs: NxosOutputs): SensorSample[] {
   const toSample = (row: Fields, quantity: SensorSample['quantity'], key: string) => {
-    const [name, value] = [toText(row.name), toNumber(toText(row[key])?.replace(/W$/, ''))]
+    const name = toText(row.name)
+    const value = toNumber(toText(row[key])?.replace(/W$/, ''))
     return name && value !== undefined ? [{ name, quantity, value }] : []
   }
   return [

@@ -78,7 +78,8 @@ export function parseVlans(outputs: NxosOutputs): ParsedRows {
   const existing = listVlans(outputs).map(({ id }) => id)
   // VLAN 1 cannot be deleted.
   requireValue(existing[0], 'VLANs')
-  const [getVlans, known] = [createVlanLookup(outputs), new Set(existing)]
+  const getVlans = createVlanLookup(outputs)
+  const known = new Set(existing)
   const carriers = parseInterfaces(outputs)
     .items.filter(({ name }) => !name.includes('.'))
     .map((item) => ({

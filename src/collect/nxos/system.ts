@@ -64,7 +64,8 @@ export function parseNtp({ ntp }: NxosOutputs): ParsedRows {
   const peers = requireRows(ntp, 'peersstatus', /^totalpeers$/)
   if (peers.length === 0) return { rows: [] }
   const { remote, st, reach } = peers.find(({ syncmode }) => toText(syncmode) === '*') ?? {}
-  const [server, stratum = MAX_STRATUM] = [toText(remote), toInteger(st)]
+  const server = toText(remote)
+  const stratum = toInteger(st) ?? MAX_STRATUM
   const isInSync = Number(reach) > 0 && stratum < MAX_STRATUM && !server?.startsWith('127.127.')
   const source = isInSync && { currentServer: server, stratum: stratum + 1 }
   return buildRows(ntpTable, [{ ntpApp: 'ntp', ntpSync: isInSync ? 'yes' : 'no', ...source }], (row) => row)
@@ -74,7 +75,8 @@ const UPTIME_UNITS_MS = { days: 86_400_000, hrs: 3_600_000, mins: 60_000, secs: 
 
 export function parseSystem(outputs: NxosOutputs, scope: PollScope): Omit<PollResult, 'tables'> {
   if (scope === 'tables') return { sensors: parseSensorSamples(outputs) }
-  const [version, release] = [toObject(outputs.version), getRelease(outputs)]
+  const version = toObject(outputs.version)
+  const release = getRelease(outputs)
   const uptimeMs = Object.entries(UPTIME_UNITS_MS).reduce(
     (sum, [unit, ms]) => sum + (toInteger(version[`kern_uptm_${unit}`]) ?? Number.NaN) * ms,
     0,

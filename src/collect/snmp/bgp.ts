@@ -20,7 +20,8 @@ const STANDARD_TABLE: BgpSource = {
 
 type PeerColumns = Readonly<Partial<Record<keyof BgpSource['columns'], SnmpColumn>>>
 
-const [ESTABLISHED, ADMIN_STOP] = [6, 1]
+const ESTABLISHED = 6
+const ADMIN_STOP = 1
 /** Stands in for a 4-byte AS number where only two bytes fit. */
 const AS_TRANS = 23_456
 

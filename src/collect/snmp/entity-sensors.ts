@@ -140,7 +140,8 @@ const scaleValue = (value: number | undefined, exponent: number) =>
   value === undefined ? Number.NaN : exponent < 0 ? value / 10 ** -exponent : value * 10 ** exponent
 
 function parseSensors(sensors: readonly Sensor[], columns: Columns<typeof STANDARD_TABLE.values>) {
-  const [rows, samples]: [PartialRow[], SensorSample[]] = [[], []]
+  const rows: PartialRow[] = []
+  const samples: SensorSample[] = []
   for (const sensor of sensors) {
     const { index, name, description, quantity, limits } = sensor
     const value = scaleValue(toInteger(columns.value.get(index)), sensor.exponent)

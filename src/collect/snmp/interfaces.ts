@@ -47,7 +47,8 @@ export const MAX_VLAN = 4094
 
 /** Values of IANAifType. */
 const ETHERNET_IF_TYPES: readonly unknown[] = [6, 7, 62, 69, 117]
-const [LOOPBACK_IF_TYPE, LAG_IF_TYPE] = [24, 161]
+const LOOPBACK_IF_TYPE = 24
+const LAG_IF_TYPE = 161
 const TYPE_BY_IF_TYPE: Readonly<Record<number, string>> = {
   ...{ 22: 'serial', 23: 'ppp', 53: 'virtual', 56: 'fibre-channel', 71: 'wireless', 131: 'tunnel' },
   ...{ 135: 'virtual', 136: 'virtual', 142: 'virtual', 150: 'tunnel', 209: 'virtual' },

@@ -31,7 +31,8 @@ export interface IndexedAddress {
 
 /** Reads an InetAddressType and an InetAddress with its length. */
 export function takeInetAddress(arcs: readonly number[], start: number): IndexedAddress | undefined {
-  const [type = -1, length = -1] = [arcs[start], arcs[start + 1]]
+  const type = arcs[start] ?? -1
+  const length = arcs[start + 1] ?? -1
   if (length === 0) return { address: '', end: start + 2 }
   return ADDRESS_BYTES[type]?.includes(length) ? takeBytes(arcs, start + 2, length) : undefined
 }

@@ -46,7 +46,9 @@ function parseBondMembers(
 }
 
 /** IEEE 802.3ad port state bits. */
-const [ACTIVITY_BIT, AGGREGATION_BIT, DEFAULTED_BIT] = [0x01, 0x04, 0x40]
+const ACTIVITY_BIT = 0x01
+const AGGREGATION_BIT = 0x04
+const DEFAULTED_BIT = 0x40
 
 /** LacpState is BITS, which puts the protocol's lowest bit first. */
 function toPortState(value: MaybeValue): number | undefined {

@@ -128,7 +128,8 @@ function createPortLookup(
     const isMac = columns.idType.get(number) === PORT_ID_TYPES.mac
     const id = isMac ? toMac(columns.id.get(number)) : toText(columns.id.get(number))
     const described = findNamed(toText(columns.description.get(number)))
-    const [indexed, bridged] = [byIndex.get(number), byIndex.get(bridge.ports.get(number) ?? '')]
+    const indexed = byIndex.get(number)
+    const bridged = byIndex.get(bridge.ports.get(number) ?? '')
     const numbered = [bridged, indexed].filter((item) => item !== undefined)
     return (
       findNamed(id) ??

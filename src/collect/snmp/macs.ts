@@ -93,7 +93,8 @@ function parseEntries(
   return [...columns.port].flatMap<MacEntry>(([index, value]) => {
     const arcs = toArcs(index)
     const bytes = arcs.length < 6 ? [...(toBytes(columns.address?.get(index)) ?? [])] : arcs.slice(-6)
-    const [port, status] = [toInteger(value), columns.status.get(index)]
+    const port = toInteger(value)
+    const status = columns.status.get(index)
     if (bytes.length !== 6 || !bytes.every(isByte) || port === undefined) return 'malformed'
     const macAddress = toMac(Buffer.from(bytes))
     const isMulticast = (bytes[0]! & 1) === 1

@@ -72,7 +72,8 @@ export function toOspfReading(
   const adjacent = new Map<string, OspfNeighbor[]>()
   const activePorts = new Set<OspfPort>()
   for (const [index, value] of neighbors.state) {
-    const [id, state] = [toIpv4(neighbors.routerId.get(index)), NEIGHBOR_STATES[toInteger(value) ?? 0]]
+    const id = toIpv4(neighbors.routerId.get(index))
+    const state = NEIGHBOR_STATES[toInteger(value) ?? 0]
     // Some agents keep a lost neighbor for a while.
     if (state === 'Down') continue
     const neighbor = parseIndex(index)

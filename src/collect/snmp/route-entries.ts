@@ -72,7 +72,8 @@ function parseEntries(
     const ifIndex = toInteger(value)
     if (!network || length === undefined || length > getHostLength(network)) return undefined
     if (gateway === undefined || ifIndex === undefined) return undefined
-    const [type, protocol] = [toInteger(columns.type.get(index)), toInteger(columns.protocol.get(index))]
+    const type = toInteger(columns.type.get(index))
+    const protocol = toInteger(columns.protocol.get(index))
     // -1 means that the metric is unused.
     const metric = Math.max(0, toInteger(columns.metric.get(index)) ?? 0)
     return { network, length, gateway, ifIndex, type, protocol, metric }

@@ -57,7 +57,8 @@ export class SavedWalkReader implements SnmpReader {
   async walk(...[columns, , options]: Parameters<SnmpReader['walk']>): Promise<SnmpColumn[]> {
     if (options?.vlan !== undefined) throw new Error('a saved walk has only one context')
     return columns.map((column) => {
-      const [prefix, values] = [`${column}.`, new Map<string, SnmpValue>()]
+      const prefix = `${column}.`
+      const values = new Map<string, SnmpValue>()
       for (const [oid, value] of this.objects)
         if (oid.startsWith(prefix)) values.set(oid.slice(prefix.length), value)
       return values

@@ -88,7 +88,8 @@ function parseSource(
   catalog: RowCatalog<SensorSource>,
   found: readonly CatalogRow<SensorSource>[],
 ): SensorReadings {
-  const [rows, samples]: [PartialRow[], SensorSample[]] = [[], []]
+  const rows: PartialRow[] = []
+  const samples: SensorSample[] = []
   const toUniqueName = createNameNumberer()
   for (const row of found) {
     const { source, index } = row

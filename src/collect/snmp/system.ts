@@ -32,7 +32,8 @@ export interface SystemInfo {
 const TICK_MS = 10
 /** TimeTicks wrap after 497 days. */
 const TICKS_WRAP = 2 ** 32
-const [DATALINK_SERVICE, APPLICATION_SERVICE] = [0x02, 0x40]
+const DATALINK_SERVICE = 0x02
+const APPLICATION_SERVICE = 0x40
 
 export function parseSystem(scalars: Scalars<typeof SYSTEM_SCALARS>): SystemInfo {
   const { objectId } = scalars

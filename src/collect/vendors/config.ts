@@ -21,7 +21,8 @@ export const parseIndentedConfig = memoizeLast((config: string): ConfigSection =
   const root = { text: '', children: [] as ConfigSection[] }
   const open = [{ indent: -1, section: root }]
   for (const line of config.split('\n')) {
-    const [indent, text] = [line.search(/\S/), line.trim()]
+    const indent = line.search(/\S/)
+    const text = line.trim()
     if (/^([!#]|(end|exit)?$)/.test(text)) continue
     while (open.at(-1)!.indent >= indent || open.length > MAX_DEPTH) open.pop()
     const section = { text, children: [] }

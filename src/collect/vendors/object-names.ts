@@ -27,7 +27,8 @@ export function findNamedStart(text: string): string {
   const words = text.split(' ')
   let count = 0
   for (const [i, word] of words.entries()) {
-    const [before = '', keyword = ''] = [words[i - 2], words[i - 1]]
+    const before = words[i - 2] ?? ''
+    const keyword = words[i - 1] ?? ''
     const isPair = ALWAYS_NAMED.has(`${before}+${keyword}`)
     const isFixed = isPair || ALWAYS_NAMED.has(keyword)
     const mayBeName =

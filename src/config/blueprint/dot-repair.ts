@@ -38,7 +38,8 @@ function tryParse(path: string, text: string): ParsedLinks {
 
 /** Line numbers do not change, and the matching options in a list are kept. */
 function removeInvalidAttributes(path: string, text: string, warnings: ConfigIssue[]): string {
-  let [line, counted] = [1, 0]
+  let line = 1
+  let counted = 0
   return text.replace(ATTRIBUTES, (source, list?: string, setting?: string, offset = 0) => {
     if ((list ?? setting) === undefined || POSSIBLE_EDGE.test(source)) return source
     if (isValid(tryParse(path, list === undefined ? source : `edge ${source}`))) return source

@@ -25,7 +25,8 @@ const STRING = /"((?:[^"\\]|\\[\s\S])*)"|[“”„]([^"“”\n]*)["“”]|['�
  */
 export function tokenizeDot(path: string, text: string): DotToken[] {
   const tokens: DotToken[] = []
-  let [start, line] = [0, 1]
+  let start = 0
+  let line = 1
   const match = (pattern: RegExp) => {
     pattern.lastIndex = start
     return pattern.exec(text)
@@ -64,7 +65,9 @@ export function tokenizeDot(path: string, text: string): DotToken[] {
       advance(skipped[0])
       continue
     }
-    const [string, symbol, word] = [match(STRING), match(SYMBOL), value ?? match(WORD)]
+    const string = match(STRING)
+    const symbol = match(SYMBOL)
+    const word = value ?? match(WORD)
     if (word) add('word', word[0])
     else if (string) addString(string, isValue)
     else if (symbol) add('symbol', symbol[0].replace(/[–—]/, '--'), symbol[0])

@@ -147,7 +147,8 @@ class DotReader {
       return undefined
     }
     if (ends.some(({ node, port }) => !node || !port)) return refuse()
-    const [tail, head] = [ends[0]!, ends[1]!]
+    const tail = ends[0]!
+    const head = ends[1]!
     this.result.links.push({
       cable: createExpectedCable([tail.node, tail.port, head.node, head.port], {
         ...scope.options,
@@ -187,7 +188,8 @@ class DotReader {
     const index = toIndex(node.id)
     const token = this.tokens[index]!
     const touches = (other: DotToken | undefined) => other?.kind !== 'symbol' && other?.line === token.line
-    const [before, after] = [touches(this.tokens[index - 1]), touches(this.tokens[index + 1])]
+    const before = touches(this.tokens[index - 1])
+    const after = touches(this.tokens[index + 1])
     const isBare = node.children.length === 0
     const isStray =
       (before && previous?.type === 'Edge') ||

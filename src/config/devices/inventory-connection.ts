@@ -51,7 +51,9 @@ interface ProxyOptions {
 
 /** Returns the options of an ssh command by their letter, or by their lowercase name after `-o`. */
 function parseSshOptions(words: readonly string[]): { options: Map<string, string>; operands: string[] } {
-  const [options, operands, queue] = [new Map<string, string>(), [] as string[], words.values()]
+  const options = new Map<string, string>()
+  const operands = [] as string[]
+  const queue = words.values()
   for (const word of queue) {
     const [, letter, attached] = /^-[46AaCNnqTtvXx]*([bcFiJlmopSW])(.*)$/.exec(word) ?? []
     const value = letter ? attached || (queue.next().value ?? '') : ''
@@ -80,7 +82,8 @@ function parseProxyCommand(text: string): ProxyOptions {
   const isForward = /^\[?%h\]?:%p$/.test(options.get('W') ?? '') || remote.join(' ') === 'nc %h %p'
   const isChained = ['J', 'proxyjump', 'proxycommand'].some((key) => options.has(key))
   if (!/(^|\/)ssh$/.test(program) || !host || !isForward || isChained) return {}
-  const [user, port] = [options.get('l') ?? options.get('user'), options.get('p') ?? options.get('port')]
+  const user = options.get('l') ?? options.get('user')
+  const port = options.get('p') ?? options.get('port')
   return {
     jump: `${user && !host.includes('@') ? `${user}@` : ''}${host}${port ? `:${port}` : ''}`,
     hasOthers: options.keys().some((key) => !['W', 'l', 'user', 'p', 'port'].includes(key)),

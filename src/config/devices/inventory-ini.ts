@@ -15,7 +15,8 @@ export const splitShellWords = (text: string): string[] => (text.match(WORD_PATT
 /** Parses an inventory in Ansible's INI format. */
 export function parseIniInventory(text: string): Inventory {
   const inventory = new Inventory()
-  let [group, kind] = ['ungrouped', 'hosts']
+  let group = 'ungrouped'
+  let kind = 'hosts'
   for (const [index, written] of text.split('\n').entries()) {
     const content = straightenCode(written).trim()
     if (content === '' || /^[#;]/.test(content)) continue

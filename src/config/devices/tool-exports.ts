@@ -51,11 +51,9 @@ function toDevice(
   values: Readonly<Record<'address' | 'name' | 'platform', unknown>>,
   isInactive = false,
 ): ExportedDevice {
-  const [address, name, networkOs] = [
-    toText(values.address),
-    toText(values.name),
-    findNetworkOs(toText(values.platform)),
-  ]
+  const address = toText(values.address)
+  const name = toText(values.name)
+  const networkOs = findNetworkOs(toText(values.platform))
   return {
     line,
     isInactive,

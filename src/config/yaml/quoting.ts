@@ -56,7 +56,11 @@ const MAX_VALUE_CHARS = 4096
 
 function* listNodeStarts(source: string): Generator<NodeStart> {
   const flows: string[] = []
-  let [offset, previous, lastScalar, isPlain, isSameLine] = [0, '', '', false, false]
+  let offset = 0
+  let previous = ''
+  let lastScalar = ''
+  let isPlain = false
+  let isSameLine = false
   for (const token of new yaml.Lexer().lex(source)) {
     const type: string = isPlain ? 'scalar' : (yaml.CST.tokenType(token) ?? '')
     if (

@@ -57,7 +57,8 @@ export class YamlValueReader {
     if (yaml.isScalar(node)) return this.readScalar(node, accepted)
     if (yaml.isMap(node)) return this.readMapping(node, accepted)
     if (!yaml.isSeq(node)) return null
-    const [list, tuple] = [findType(accepted, 'array'), findType(accepted, 'tuple')]
+    const list = findType(accepted, 'array')
+    const tuple = findType(accepted, 'tuple')
     return node.items.map((item, i) => this.read(item, list?.element ?? tuple?.items[i]))
   }
 

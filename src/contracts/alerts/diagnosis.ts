@@ -195,7 +195,8 @@ export interface Wiring {
 export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }
 
 export function diagnoseBgpSession(vrf: string, neighbor: string, isShut: boolean): Diagnosis {
-  const [object, session] = [`${vrf} ${neighbor}`, { vrf, neighbor }]
+  const object = `${vrf} ${neighbor}`
+  const session = { vrf, neighbor }
   return { kind: 'session-down', protocol: 'BGP', object, session, ...(isShut && { isShut }) }
 }
 

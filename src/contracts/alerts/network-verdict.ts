@@ -84,7 +84,8 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const isExplained = (check: string) =>
     check === 'ntp' && notSetUp.length > 0 && unknownClocks <= withoutTimeDaemon.length
   const undecided = listChecks('unknown').filter((check) => !isExplained(check))
-  const [rotten, waiting] = [listAgents('Rotten'), listAgents('Waiting')]
+  const rotten = listAgents('Rotten')
+  const waiting = listAgents('Waiting')
   const findings = [
     ...describeAlerts(open),
     ...describeNames(failed, 'check', 'failed'),

@@ -49,7 +49,8 @@ export function isSyncIncompatible(
   replica: EngineReport | undefined,
   master: EngineReport | undefined,
 ): boolean {
-  const [reader, writer] = [replica?.redis?.engine, master?.redis?.engine]
+  const reader = replica?.redis?.engine
+  const writer = master?.redis?.engine
   return reader !== undefined && writer !== undefined && !canLoadFrom(reader, writer)
 }
 
@@ -58,6 +59,7 @@ export function isSyncCompatible(
   replica: EngineReport | undefined,
   master: EngineReport | undefined,
 ): boolean {
-  const [reader, writer] = [replica?.redis?.engine, master?.redis?.engine]
+  const reader = replica?.redis?.engine
+  const writer = master?.redis?.engine
   return reader !== undefined && writer !== undefined && canLoadFrom(reader, writer)
 }

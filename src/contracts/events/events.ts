@@ -26,7 +26,8 @@ export function changeToEvent(
   { hostname, table, key, ...texts }: LoggedChange,
   time: number,
 ): EventWithoutId | undefined {
-  const [before, after] = [parseLoggedRow(texts.before), parseLoggedRow(texts.after)]
+  const before = parseLoggedRow(texts.before)
+  const after = parseLoggedRow(texts.after)
   // A malformed new row must not be mistaken for a deletion.
   if (texts.after !== undefined && !after) return undefined
   // Only the servers write this table, so its rows need no validation.

@@ -38,7 +38,8 @@ export function parseValidationRow(
 /** Reports when a scheduled check starts failing and when it stops. An unknown result does neither. */
 function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
   const name = truncatePrintable(key.slice(VALIDATION_KEY_PREFIX.length))
-  const [wasAlerting, isNowAlerting] = [isAlerting(before), isAlerting(after)]
+  const wasAlerting = isAlerting(before)
+  const isNowAlerting = isAlerting(after)
   if (wasAlerting === isNowAlerting) return undefined
   const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
   const check = formatFieldForEvent(after, 'check') ?? name
@@ -133,7 +134,8 @@ function toRenameEvent({ hostname, after }: KeyedRowChange): EventDraft | undefi
 }
 
 function toLossEvent({ hostname, key, before, after }: KeyedRowChange): EventDraft | undefined {
-  const [from, reportedAt] = [after?.from, after?.reportedAt]
+  const from = after?.from
+  const reportedAt = after?.reportedAt
   if (typeof from !== 'number' || typeof reportedAt !== 'number' || reportedAt === before?.reportedAt)
     return undefined
   const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, key)
@@ -251,7 +253,8 @@ function readStatusCode(row: Row | undefined) {
 function toServerEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
   const from = formatFieldForEvent(before, 'status')
   const code = readStatusCode(after)
-  const [previousLevel, level] = [toStatusSeverity(readStatusCode(before)), toStatusSeverity(code)]
+  const previousLevel = toStatusSeverity(readStatusCode(before))
+  const level = toStatusSeverity(code)
   if (previousLevel === undefined) return undefined
   // Name a failing server by the role that it had, and a recovered server by the role that it has now.
   const role = formatFieldForEvent(level === 0 ? after : before, 'role') ?? 'unknown'
@@ -308,7 +311,8 @@ function toWritesEvent(buildEvent: EventBuilder, { before, after }: TableChange)
 
 /** Formats the time between the starts of two states, such as `1m:5s`. */
 function formatOutageLength(before: Row, after: Row): string | undefined {
-  const [begin, end] = [before.since, after.since]
+  const begin = before.since
+  const end = after.since
   if (typeof begin !== 'number' || typeof end !== 'number' || begin <= 0 || end < begin) return undefined
   return end - begin < 1000 ? `${Math.round(end - begin)} ms` : formatAge(end - begin)
 }

@@ -90,7 +90,8 @@ export function addLabels(state: LabelState, { hostnames, labels }: LabelRequest
   }
   // Another spelling of a target's name would override the new value.
   const resolve = createNameResolver(Object.fromEntries(cli), listHostnames(state))
-  const [names, hosts] = [new Set(targets), new Set(targets.map(resolve))]
+  const names = new Set(targets)
+  const hosts = new Set(targets.map(resolve))
   for (const [name, earlier] of cli) {
     if (names.has(name) || !hosts.has(resolve(name))) continue
     const kept = Object.entries(earlier).filter(([key]) => !Object.hasOwn(labels, key))
@@ -135,7 +136,8 @@ export function importLabels(state: LabelState, { hosts, warnings }: LabelReques
         Object.entries(labels).map(([key, value]) => [`${name} ${key}`, value] as const),
       ),
     )
-  const [before, after] = [toMap(state.stored.ansible), toMap(hosts)]
+  const before = toMap(state.stored.ansible)
+  const after = toMap(hosts)
   const added = [...after.keys()].filter((label) => !before.has(label)).length
   const byKey = Map.groupBy(Object.values(hosts).flatMap(Object.keys), (key) => key)
   const stored = { ...state.stored, ansible: hosts }

@@ -17,7 +17,8 @@ export interface AgentLogin {
 
 export function deriveAgentLogin(secret: string): AgentLogin {
   const derive = (purpose: string) => createHmac('sha256', secret).update(purpose).digest('hex')
-  const [password, readKey] = [derive('netq store login'), derive('netq read key')]
+  const password = derive('netq store login')
+  const readKey = derive('netq read key')
   return { password, readKey, verifiers: `${hash('sha256', password)} ${hash('sha256', readKey)}` }
 }
 

@@ -141,12 +141,14 @@ export class BatchPayloadBuilder {
       this.payloads.push(payload)
       return
     }
-    let [start, bytes] = [0, 0]
+    let start = 0
+    let bytes = 0
     for (const [i, line] of lines.entries()) {
       const lineBytes = Buffer.byteLength(line) + 1
       if (i > start && bytes + lineBytes > MAX_BYTES) {
         this.payloads.push(lines.slice(start, i).join('\n'))
-        ;[start, bytes] = [i, 0]
+        start = i
+        bytes = 0
       }
       bytes += lineBytes
     }

@@ -22,7 +22,8 @@ export function findInterfaceIncrease(
   previous: Sample<'interfaces'> | undefined,
   name: string,
 ): CounterValues | undefined {
-  const [before, after] = [previous?.data.get(name), data.get(name)]
+  const before = previous?.data.get(name)
+  const after = data.get(name)
   if (!previous || !before || !after) return undefined
   const seconds = (time - previous.time) / 1000
   const leaps = (counter: 'rx_bytes' | 'tx_bytes') =>
@@ -43,7 +44,8 @@ export class MisreadDetector {
     before: Readonly<Partial<Record<Name, number>>>,
     after: Readonly<Partial<Record<Name, number>>>,
   ): boolean {
-    const [from, to]: readonly [Totals, Totals] = [before, after]
+    const from: Totals = before
+    const to: Totals = after
     const fall = this.falls.get(port)
     const isBack = fall?.names.every((name) => to[name]! >= fall.totals[name]!) ?? false
     if (fall && (++fall.samples > MAX_MISREAD_SAMPLES || fall.names.some((name) => to[name] !== from[name])))

@@ -286,7 +286,8 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
   driver: ({ names, ports }) => {
     const lists = toList(names).map((list) => (Array.isArray(list) && list.every(isName) ? list : undefined))
     return parsePorts(ports, (port) => {
-      const [list, values] = [lists[toAmount(port.names) ?? -1], toNumbers(port.values)]
+      const list = lists[toAmount(port.names) ?? -1]
+      const values = toNumbers(port.values)
       return list && values?.length === list.length ? { names: list, values } : undefined
     })
   },

@@ -38,7 +38,9 @@ export const hasTraceEndpoints = (args: QueryArguments) =>
 /** Returns the flow of a scheduled trace; none for one to a MAC address, or with an invalid packet. */
 export function toTraceRules(saved: { name: string; created: number; args: QueryArguments }): IntentRule[] {
   const read = (name: string) => getStringArgument(saved.args, name)
-  const [source, target, vrf] = [read('source'), read('ip') ?? read('target'), read('vrf')]
+  const source = read('source')
+  const target = read('ip') ?? read('target')
+  const vrf = read('vrf')
   const numbers = ['dst-port', 'src-port', 'packet-size']
     .map(read)
     .map((one) => (one ? Number(one) : undefined))

@@ -134,7 +134,8 @@ export function measureHardware(
       HARDWARE_COUNTERS.some((counter) => (sample[counter] ?? Infinity) < (before[counter] ?? 0))
     const values: Record<string, number | undefined> = {}
     for (const counter of HARDWARE_COUNTERS) {
-      const [from, to] = [before[counter], sample[counter]]
+      const from = before[counter]
+      const to = sample[counter]
       if (to === undefined) continue
       const rate =
         hasNoRate || from === undefined || seconds === undefined ? undefined : (to - from) / seconds

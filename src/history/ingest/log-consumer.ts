@@ -76,7 +76,8 @@ export class ChangeLogConsumer {
     requireSupportedStoreFormat(format)
     const { metadata } = this.db
     const checkpoint = metadata.readCheckpoint()
-    const [now, restored] = [Number(time ?? 0), restoreId ?? '']
+    const now = Number(time ?? 0)
+    const restored = restoreId ?? ''
     const rebaseline = (gapReason?: string) => this.rebaseline(handle, restored, gapReason)
     // A new server has no master heartbeat yet, and so no time to record anything at.
     if (now === 0) return HEARTBEAT_WAIT_MS
@@ -229,7 +230,8 @@ export class ChangeLogConsumer {
       const close = (range: CorruptRange) =>
         range.until === OPEN_RANGE_END ? { ...range, until: startMs } : range
       metadata.setCorruptRanges(metadata.readCorruptRanges().map(close))
-      const [cursor, store] = [newest?.id ?? '0-0', computeStoreIdDigest(handle.keys)]
+      const cursor = newest?.id ?? '0-0'
+      const store = computeStoreIdDigest(handle.keys)
       metadata.setCheckpoint({ cursor, replid, restored, tables: RECORDED_TABLE_LIST, until: startMs, store })
     })
     this.isReplaying = true

@@ -88,7 +88,8 @@ export function computeFairQuota(sizes: readonly number[], budget: number): numb
  * @returns the number of chunks deleted
  */
 function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
-  let [freed, cutoff] = [0, 0]
+  let freed = 0
+  let cutoff = 0
   for (const { until, size } of db.sql.iterate(
     `select * from (
        select lead(ms) over (partition by tbl order by ms, id) as until, size

@@ -6,7 +6,8 @@ import {
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
+const HOUR_MS = 3_600_000
+const DAY_MS = 86_400_000
 /** Retention limits are set per table title, which can cover several stored tables. */
 const TABLES_BY_TITLE = Map.groupBy(
   tables.map(({ name }) => name),

@@ -246,11 +246,13 @@ export async function findNewestChanges<T>(
 ): Promise<NewestChanges<T>> {
   const deadline = performance.now() + timeoutMs
   const buffer = new NewestChangesBuffer<T>(limit)
-  let [since, count] = [request.to, 0]
+  let since = request.to
+  let count = 0
   // Each window decodes the chunks again, so a count scans the range in one piece.
   let windowMs = countAll ? Number.POSITIVE_INFINITY : FIRST_WINDOW_MS
   for (; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
-    const [windowStart, to] = [Math.max(request.from, since - windowMs), since]
+    const windowStart = Math.max(request.from, since - windowMs)
+    const to = since
     const isComplete = await forEachHost(request.hosts, deadline, (host) => {
       const from = Math.max(windowStart, request.getHostStart?.(host) ?? windowStart)
       if (from >= to) return

@@ -178,7 +178,8 @@ interface PrunedHistory {
 export function readPrunedHistory(db: HistoryDb, at: number): PrunedHistory {
   const describe = (subject: string, since: number, why: string) =>
     `history of ${subject} before ${formatIsoSeconds(since)} was pruned (${why})`
-  const [tables, hosts] = [new Map<string, string>(), new Map<string, string>()]
+  const tables = new Map<string, string>()
+  const hosts = new Map<string, string>()
   for (const { table, since } of db.metadata.readTableCutoffs()) {
     const title = getTableTitle(table)
     if (since > at) tables.set(title, describe(`table ${title}`, since, 'table retention limit'))

@@ -184,7 +184,11 @@ export const isTableCleared = ({ key, row }: RowChange) => key === '' && row ===
 export const selectChanges = (changes: readonly RowChange[], isWanted?: RowKeyFilter) =>
   isWanted ? changes.filter((change) => isTableCleared(change) || isWanted(change.key)) : changes
 
-const [NEWLINE, SPACE, MINUS, ZERO, NINE] = [0x0a, 0x20, 0x2d, 0x30, 0x39]
+const NEWLINE = 0x0a
+const SPACE = 0x20
+const MINUS = 0x2d
+const ZERO = 0x30
+const NINE = 0x39
 
 /** Reads a decompressed chunk sequentially. */
 class ChunkTextReader {

@@ -22,7 +22,8 @@ import {
   matchesSeriesFilter,
 } from './export.ts'
 
-const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
+const MINUTE_MS = 60_000
+const HOUR_MS = 3_600_000
 /** The wait while nothing is missing, or no peer has what is missing. */
 export const BACKFILL_IDLE_MS = 10_000
 /** Minimum pause between pages. A slower page is followed by a pause as long as it took. */
@@ -208,7 +209,8 @@ export function findBackfillRange(
   { begin, settled, gaps, restoredUntil }: HistoryAvailability,
   oldest: number,
 ): GapRange | undefined {
-  const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
+  const from = Math.max(gap.from, begin, oldest)
+  const until = Math.min(gap.until, settled)
   const peerGaps = gaps.filter((range) => range.until > from && range.from < until)
   const ends = [...peerGaps.map((range) => range.from), until]
   // The peer's gaps may be nested.

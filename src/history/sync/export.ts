@@ -35,7 +35,9 @@ export interface HistoryAvailability {
 
 export function readExportableRanges(db: HistoryDb): HistoryAvailability {
   const { metadata } = db
-  const [gaps, begin, checkpoint] = [metadata.readGaps(), metadata.readStartTime(), metadata.readCheckpoint()]
+  const gaps = metadata.readGaps()
+  const begin = metadata.readStartTime()
+  const checkpoint = metadata.readCheckpoint()
   if (begin === undefined || !checkpoint)
     return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [], damages: [] }
   const { until } = checkpoint

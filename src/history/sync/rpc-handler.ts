@@ -37,9 +37,11 @@ export function createHistoryRpcServer(
 }
 
 function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
-  const [begin, checkpoint] = [db.metadata.readStartTime(), db.metadata.readCheckpoint()]
+  const begin = db.metadata.readStartTime()
+  const checkpoint = db.metadata.readCheckpoint()
   if (begin === undefined || !checkpoint) throw new Error('no history has been recorded yet')
-  let [unknownMs, countedUntil] = [0, begin]
+  let unknownMs = 0
+  let countedUntil = begin
   for (const { from, until } of db.metadata.readUnknownRanges().sort((a, b) => a.from - b.from)) {
     unknownMs += Math.max(0, until - Math.max(from, countedUntil))
     countedUntil = Math.max(countedUntil, until)

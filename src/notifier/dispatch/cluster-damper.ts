@@ -136,7 +136,8 @@ export class ClusterDamper {
       member.held = event
       return true
     }
-    const [rank, width] = [getSeverityRank(event.severity), countFailing(incident)]
+    const rank = getSeverityRank(event.severity)
+    const width = countFailing(incident)
     const isNews = rank > incident.rank || width > incident.width || time - member.since >= LASTING_MS
     incident.rank = Math.max(incident.rank, rank)
     incident.width = Math.max(incident.width, width)

@@ -300,7 +300,8 @@ export class ReceiverQueue {
     const records: DeliveryRecord[] = []
     if (route) {
       await this.advanceCursor(store, this.cursor!, [])
-      const [notification, tries] = [{ event, filter: route.filter }, this.failures + 1]
+      const notification = { event, filter: route.filter }
+      const tries = this.failures + 1
       const sent = await this.deliverOnDuty([notification], signal)
       this.recordResult(sent)
       if (sent.accepted === 0 && !sent.refused) return
@@ -406,7 +407,8 @@ export class ReceiverQueue {
     const routes = batch.map(({ event }) => this.deps.route(event))
     const routed = batch.map(({ event }, i) => ({ event: this.withLink(event), ...routes[i]! }))
     // The damper also needs the recoveries that the receiver does not get. A copy decides: sending can fail.
-    const [trial, isDamping] = [new ClusterDamper(this.damper.serialize()), this.deps.isDamping?.() === true]
+    const trial = new ClusterDamper(this.damper.serialize())
+    const isDamping = this.deps.isDamping?.() === true
     const admit = (damper: ClusterDamper, { event, silenced }: (typeof routed)[number]) =>
       damper.admit(event, isDamping, silenced)
     const admitted = new Set(routed.filter((entry, i) => admit(trial, entry) && routes[i]))

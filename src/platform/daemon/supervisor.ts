@@ -99,7 +99,8 @@ export function createChildProcessSupervisor(
     if (previous && !isProcessExiting(previous)) return
     // A dying process keeps its ports until its last thread is gone.
     while (previous && isProcessAlive(previous)) await new Promise((resolve) => setTimeout(resolve, 10))
-    const [argv, logPath] = [toArgv(name), paths.logs[name]]
+    const argv = toArgv(name)
+    const logPath = paths.logs[name]
     mkdirSync(dirname(logPath), { recursive: true })
     const logFd = openSync(logPath, 'a', 0o640)
     try {

@@ -1,7 +1,8 @@
 import { loadLibc } from './ffi.ts'
 
 /** From malloc.h. */
-const [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD] = [-1, -3]
+const M_TRIM_THRESHOLD = -1
+const M_MMAP_THRESHOLD = -3
 
 export interface MallocControl {
   /** Free blocks beyond this size go back to the kernel. glibc would raise it to the largest block. */
@@ -12,10 +13,8 @@ export interface MallocControl {
 
 export async function loadMallocControl(): Promise<MallocControl> {
   const libc = await loadLibc()
-  const [mallopt, trim] = [
-    libc.func('int mallopt(int name, int value)'),
-    libc.func('int malloc_trim(size_t pad)'),
-  ]
+  const mallopt = libc.func('int mallopt(int name, int value)')
+  const trim = libc.func('int malloc_trim(size_t pad)')
   return {
     setThreshold(bytes) {
       mallopt(M_MMAP_THRESHOLD, bytes)

@@ -52,7 +52,8 @@ async function lookUpEntry<T>(
 ): Promise<NssResult<T>> {
   const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
   const lookUp = libc.func(name, 'int', ['const char *', 'void *', 'void *', 'size_t', ffi.out('void **')])
-  const [entry, text] = [ffi.alloc('uint8_t', ENTRY_BYTES), ffi.alloc('uint8_t', ENTRY_TEXT_BYTES)]
+  const entry = ffi.alloc('uint8_t', ENTRY_BYTES)
+  const text = ffi.alloc('uint8_t', ENTRY_TEXT_BYTES)
   try {
     const found: [unknown] = [null]
     const errno = lookUp(user, entry, text, ENTRY_TEXT_BYTES, found)

@@ -31,13 +31,21 @@ const SYSCALL_TABLES = {
 }
 
 /** From linux/filter.h and linux/seccomp.h. */
-const [LOAD, IF_EQUAL, IF_ABOVE, RETURN] = [0x20, 0x15, 0x25, 0x06]
-const [ALLOW, DENY] = [0x7fff0000, 0x00050001]
+const LOAD = 0x20
+const IF_EQUAL = 0x15
+const IF_ABOVE = 0x25
+const RETURN = 0x06
+const ALLOW = 0x7fff0000
+const DENY = 0x00050001
 /** Offsets in struct seccomp_data. */
-const [SYSCALL_OFFSET, ARCH_OFFSET, ARG1_OFFSET] = [0, 4, 24]
+const SYSCALL_OFFSET = 0
+const ARCH_OFFSET = 4
+const ARG1_OFFSET = 24
 /** fcntl commands up to this one get and set flags. Higher ones can signal other processes. */
 const F_SETFL = 4
-const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC] = [38, 1, 1]
+const PR_SET_NO_NEW_PRIVS = 38
+const SECCOMP_SET_MODE_FILTER = 1
+const SECCOMP_FILTER_FLAG_TSYNC = 1
 
 /**
  * Irreversibly restricts this process to computing and to descriptors that are already open. It can no longer
@@ -52,7 +60,8 @@ export async function applySeccompSandbox(
   cpuSeconds: number,
   extraMemoryBytes: number,
 ): Promise<() => never> {
-  const [libc, ffi] = [await loadLibc(), await loadKoffi()]
+  const libc = await loadLibc()
+  const ffi = await loadKoffi()
   const setrlimit = libc.func('int setrlimit(int resource, void *limit)')
   // Node has reserved 570 MB after startup, of which it uses 40.
   const currentBytes = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])

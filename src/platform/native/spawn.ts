@@ -97,7 +97,8 @@ async function loadSpawner(): Promise<Spawner> {
 
   const toError = (errno: number) => new Error(getSystemErrorMessage(-errno))
   return (path, argv, env) => {
-    const [stdoutPipe, stderrPipe] = [new Int32Array(2), new Int32Array(2)]
+    const stdoutPipe = new Int32Array(2)
+    const stderrPipe = new Int32Array(2)
     if (pipe(stdoutPipe, O_CLOEXEC) !== 0 || pipe(stderrPipe, O_CLOEXEC) !== 0) {
       const errno = ffi.errno()
       for (const fd of stdoutPipe) if (fd !== 0) close(fd)

@@ -3,9 +3,19 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { loadSocketCalls } from './ffi.ts'
 
 /** From linux/netlink.h, sock_diag.h and inet_diag.h; identical on x86-64 and arm64. */
-const [AF_INET, AF_INET6, AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG, IPPROTO_TCP] = [2, 10, 16, 3, 4, 6]
-const [SOCK_DIAG_BY_FAMILY, NLMSG_ERROR, NLMSG_DONE, NLM_F_REQUEST_DUMP] = [20, 2, 3, 0x301]
-const [HEADER_BYTES, REQUEST_BYTES, MAX_READ_BYTES] = [16, 72, 32_768]
+const AF_INET = 2
+const AF_INET6 = 10
+const AF_NETLINK = 16
+const SOCK_RAW = 3
+const NETLINK_SOCK_DIAG = 4
+const IPPROTO_TCP = 6
+const SOCK_DIAG_BY_FAMILY = 20
+const NLMSG_ERROR = 2
+const NLMSG_DONE = 3
+const NLM_F_REQUEST_DUMP = 0x301
+const HEADER_BYTES = 16
+const REQUEST_BYTES = 72
+const MAX_READ_BYTES = 32_768
 /** Of `struct inet_diag_msg`, after the header. */
 const OFFSETS = { localPort: 20, remotePort: 22, local: 24, remote: 40, id: 60, queued: 76, attributes: 88 }
 /** The attribute that has a listener's option `IPV6_V6ONLY`. */

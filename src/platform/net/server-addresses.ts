@@ -36,7 +36,8 @@ export function readServerAddresses(paths: InstallPaths, env = process.env): Ser
     if (isIP(address) && !address.includes('%')) return address
     throw invalid(name, `must be an IP address without a port, prefix length or zone: ${toPrintable(text)}`)
   }
-  const [address, bindAddress] = [read('NETQ_ADDRESS'), read('NETQ_BIND_ADDRESS')]
+  const address = read('NETQ_ADDRESS')
+  const bindAddress = read('NETQ_BIND_ADDRESS')
   if (address === undefined) return { address, bindAddress }
   if (isWildcardAddress(address))
     throw invalid('NETQ_ADDRESS', `cannot be ${address}. To listen on all addresses, set NETQ_BIND_ADDRESS`)

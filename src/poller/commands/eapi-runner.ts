@@ -116,7 +116,8 @@ export class EapiRunner implements CommandRunner {
     }
     const index = list.length === 1 ? 0 : data.length - 1
     if (list.length > 1 && (errors === undefined || index >= list.length)) return 'the list failed'
-    const [answers, command] = [toAnswers(data.slice(0, index)), list[index]!]
+    const answers = toAnswers(data.slice(0, index))
+    const command = list[index]!
     if (prefix.length > 0 || !/privileged mode/i.test(errors ?? message))
       return [...answers, this.explainError(command, code, errors ?? message)]
     this.privileged.add(command.text)

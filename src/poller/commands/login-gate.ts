@@ -113,7 +113,8 @@ export class LoginGate {
 
   /** Returns the function that ends the turn. */
   private async takeTurn(): Promise<() => void> {
-    const [previous, { promise, resolve }] = [this.line, Promise.withResolvers<void>()]
+    const previous = this.line
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.line = promise
     await previous
     return resolve
@@ -121,7 +122,8 @@ export class LoginGate {
 
   /** Returns undefined if the turn has not come at `deadline`, in performance.now() time. */
   private async takeTurnBy(deadline: number): Promise<(() => void) | undefined> {
-    const [turn, expiry] = [this.takeTurn(), Promise.withResolvers<undefined>()]
+    const turn = this.takeTurn()
+    const expiry = Promise.withResolvers<undefined>()
     const timer = setTimeout(() => expiry.resolve(undefined), Math.max(0, deadline - performance.now()))
     const endTurn = await Promise.race([turn, expiry.promise])
     clearTimeout(timer)

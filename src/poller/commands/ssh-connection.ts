@@ -119,7 +119,8 @@ export class SshConnection {
     done: (answer: CommandAnswer) => void,
   ): void {
     const { limits, vendor } = this.options
-    const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []]
+    const stdout: Buffer[] = []
+    const stderr: Buffer[] = []
     let size = 0
     const collectIn = (chunks: Buffer[]) => (chunk: Buffer) => {
       size += chunk.length
@@ -128,7 +129,8 @@ export class SshConnection {
     }
     channel.on('data', collectIn(stdout)).stderr.on('data', collectIn(stderr))
     channel.once('close', (status?: number | null, signal?: string) => {
-      const [output, errors] = [Buffer.concat(stdout).toString(), Buffer.concat(stderr).toString()]
+      const output = Buffer.concat(stdout).toString()
+      const errors = Buffer.concat(stderr).toString()
       // A login script may complain beside a complete answer.
       const isComplete = status === 0 && output.trim() !== ''
       const message = [output, isComplete ? '' : errors].find(

@@ -32,7 +32,8 @@ function formatState(alert: Alert): string {
 /** Says why an alert is open although its fault is over. */
 function describeAbsence(alert: Alert, at: number): string | undefined {
   if (alert.state === 'resolved' || alert.clearedAt === undefined) return undefined
-  const [absence, end] = [`absent for ${formatAge(at - alert.clearedAt)}`, predictResolution(alert)]
+  const absence = `absent for ${formatAge(at - alert.clearedAt)}`
+  const end = predictResolution(alert)
   if (end === undefined) return `${absence}, but some of its effects remain`
   return `${absence}; unless it returns, the alert resolves in ${formatAge(Math.max(0, end - at))}`
 }

@@ -14,10 +14,8 @@ export async function addMissingData({ range, before, scope, report }: GateConte
     report.addUnlessExpected('coverage', 'unknown', subject, scope.findExcuse(subject))
   for (const warning of [...range.warnings, ...buildRetentionWarnings(range, COMPARED_TABLES, () => true)])
     add({ kind: 'gap', hostname: '', what: 'history', detail: queryWarnings.format(warning) })
-  const [atStart, atEnd] = [
-    await listBlindSpots(before, range.from),
-    await listBlindSpots(range.store, range.to),
-  ]
+  const atStart = await listBlindSpots(before, range.from)
+  const atEnd = await listBlindSpots(range.store, range.to)
   for (const [key, subject] of new Map([...atStart, ...atEnd])) {
     if (atStart.has(key) && !scope.isNamed(subject.hostname))
       report.add('coverage', 'noted', subject, PREEXISTING_NOTE)

@@ -70,15 +70,18 @@ function listSubnets(change: ParsedChange): Subnet[] {
 }
 
 function listOwnNames(change: ParsedChange): string[] {
-  const [{ hostname, table }, row] = [change, getRow(change)]
+  const { hostname, table } = change
+  const row = getRow(change)
   if (table.name === 'link') return [`interface ${hostname} ${row.interface}`]
   return row.vni ? [`vni ${hostname} ${row.vni}`] : listSubnets(change).map(({ name }) => name)
 }
 
 function listUsedNames(change: ParsedChange, subnets: readonly Subnet[]): string[] {
-  const [{ hostname, table }, row] = [change, getRow(change)]
+  const { hostname, table } = change
+  const row = getRow(change)
   if (table.name === 'route') {
-    const [prefix, hops] = [parsePrefix(String(row.prefix)), toListItems(row.nexthops).map(parseNexthop)]
+    const prefix = parsePrefix(String(row.prefix))
+    const hops = toListItems(row.nexthops).map(parseNexthop)
     const isDirect = hops.length > 0 && hops.every((hop) => hop && !hop.gateway)
     if (!prefix || !(isDirect || (row.type === 'unicast' && isDynamicRoute(row)))) return []
     const isLocal = isDirect && (isHostPrefix(prefix) || !isRoutable(prefix) || isLinkLocal(formatIp(prefix)))

@@ -133,7 +133,8 @@ export const changeReportHandler: QueryHandler = {
       const change = (await plannedChanges()).find((candidate) => candidate.name === name)
       if (!change) throw new ApiError(apiErrors.create('unknown-change', { name: truncatePrintable(name) }))
       const { hostWarnings: warnings } = await readSelectedHosts(store, params, at)
-      const [whole, matchesHost] = [toChangeJson(change), createHostFilter(params)]
+      const whole = toChangeJson(change)
+      const matchesHost = createHostFilter(params)
       const json = {
         ...whole,
         findings: whole.findings.filter(({ hostname }) => hostname === '' || matchesHost(hostname)),

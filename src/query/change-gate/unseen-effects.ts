@@ -51,7 +51,9 @@ export function addUnseenEffects(
 function addEdgePorts({ hostname, snapshot, listChanges, addDoubt }: ChangedNode): void {
   for (const { before, after } of listChanges(linkTable)) {
     if (!before || !after || (after.row.type !== 'swp' && after.row.type !== 'eth')) continue
-    const [was, now, port] = [before.row, after.row, String(after.row.interface)]
+    const was = before.row
+    const now = after.row
+    const port = String(after.row.interface)
     const peers = snapshot.findRows(lldpTable, hostname, 'interface', port)
     if (peers.some(({ row }) => snapshot.peers.resolveHost(row))) continue
     if (now.state === 'up' && Number(now.mtu) < Number(was.mtu))

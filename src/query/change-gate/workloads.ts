@@ -19,7 +19,8 @@ export async function createWorkloadTest(store: StoreReader): Promise<(change: P
   const hostnames = (await store.agents()).map(({ hostname }) => hostname)
   const [rows = []] = await store.rows([addressTable.name], hostnames)
   const addresses = rows.flatMap(({ row }) => parsePrefix(String(row.address)) ?? [])
-  const [subnets, lengths] = [new Set(addresses.map(toKey)), new Set(addresses.map(({ length }) => length))]
+  const subnets = new Set(addresses.map(toKey))
+  const lengths = new Set(addresses.map(({ length }) => length))
   return ({ table, before, after }) => {
     const prefix = table.name === routeTable.name && parsePrefix(String((after ?? before)!.row.prefix))
     // A loopback is its own subnet.
@@ -48,7 +49,8 @@ export function isWorkload(change: ParsedChange): boolean {
   if (table.name !== linkTable.name) return CONTAINER_TABLES.includes(table.name)
   const { interface: name, type } = (after ?? before)!.row
   if (!before || !after) return isGuest(name) && (type !== 'bridge' || String(name).startsWith('fw'))
-  const [was, is] = [new Set(toListItems(before.row.members)), new Set(toListItems(after.row.members))]
+  const was = new Set(toListItems(before.row.members))
+  const is = new Set(toListItems(after.row.members))
   const moved = [...was.symmetricDifference(is)]
   // A bridge takes its carrier and its MAC address from its ports.
   const derived: unknown[] = ['members', 'macAddress', ...([...was, ...is].every(isGuest) ? ['state'] : [])]

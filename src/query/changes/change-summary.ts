@@ -7,7 +7,8 @@ import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { formatFieldChanges, humanizeFieldName } from './field-diff.ts'
 
 /** Limits on the text that describes an added or removed row, and a line of configuration. */
-const [MAX_ROW_TEXT_LENGTH, MAX_LINE_LENGTH] = [80, 200]
+const MAX_ROW_TEXT_LENGTH = 80
+const MAX_LINE_LENGTH = 200
 export const TEXT_ACTIONS = { added: 'added', removed: 'removed' }
 
 /** By table name, for keys whose bare values would be a riddle. */
@@ -54,7 +55,8 @@ export function formatRowId({ table, before, after }: ParsedChange): string {
 export function summarizeChange({ table, before, after }: ParsedChange, actions = TEXT_ACTIONS): string {
   const isConfig = table.name === 'config'
   if (before && after && !isConfig) {
-    const [oldRow, newRow] = [withIsoTimes(table, before.row), withIsoTimes(table, after.row)]
+    const oldRow = withIsoTimes(table, before.row)
+    const newRow = withIsoTimes(table, after.row)
     return formatFieldChanges(oldRow, newRow, [...table.fields, ...(table.flags ?? [])]).join(', ')
   }
   // A line of configuration is its own key, so only its position can change.

@@ -9,8 +9,10 @@ const EMPTY_VALUE_TEXT = 'none'
  * parts that differ: `MTU: 1500 -> 9000`, or `+swp3` and `-swp3` for added and removed parts.
  */
 export function formatValueChange(before: string, after: string): string {
-  const [oldValue, newValue] = [splitParts(before), splitParts(after)]
-  const [added, removed] = [subtractList(newValue, oldValue), subtractList(oldValue, newValue)]
+  const oldValue = splitParts(before)
+  const newValue = splitParts(after)
+  const added = subtractList(newValue, oldValue)
+  const removed = subtractList(oldValue, newValue)
   if (![before, after].some(isCompoundValue) || added.length + removed.length === 0)
     return `${before || EMPTY_VALUE_TEXT} -> ${after || EMPTY_VALUE_TEXT}`
   const isSingleSwap = added.length === 1 && removed.length === 1
@@ -36,7 +38,8 @@ export function formatFieldChanges(before: Row, after: Row, fields: readonly str
   return fields
     .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
     .map((field) => {
-      const [oldValue, newValue] = [formatCell(before[field]), formatCell(after[field])]
+      const oldValue = formatCell(before[field])
+      const newValue = formatCell(after[field])
       return `${humanizeFieldName(field)}: ${oldValue === '' ? newValue : formatValueChange(oldValue, newValue)}`
     })
 }

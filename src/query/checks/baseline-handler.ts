@@ -127,7 +127,8 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
   const records = [...groups].flatMap(([sources, entries]) => {
     const hostnames = [...new Set(sources.values().map(getSourceHost))].sort(naturalCompare)
     const isSelected = (names: readonly string[]) => names.some((name) => selected.has(name))
-    const [hasSelected, detail] = [isSelected(hostnames), formatShortList(hostnames)]
+    const hasSelected = isSelected(hostnames)
+    const detail = formatShortList(hostnames)
     return entries.flatMap(([key, { origins, size }]) => {
       const { kind } = key
       if (kind === 'redundancy') return []
@@ -219,7 +220,8 @@ async function selectLosses(
   args: QueryParams['args'],
   sources: QueryDataSources,
 ): Promise<LossSelector | undefined> {
-  const [lossId, alertId] = [getStringArgument(args, 'accept'), getStringArgument(args, 'alert')]
+  const lossId = getStringArgument(args, 'accept')
+  const alertId = getStringArgument(args, 'alert')
   if (lossId !== undefined) return ({ about }) => lossId === 'all' || about.lossId === lossId
   if (alertId === undefined) return undefined
   const isOfAlert = selectAlertLosses(alertId, (await sources.alertMembers?.('all')) ?? [])

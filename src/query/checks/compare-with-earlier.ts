@@ -139,11 +139,13 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
   // A suppressed or accepted failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
   const lostNow = [...after.failed, ...after.suppressed, ...after.accepted]
-  const [failsNow, hasRegainedPair] = [createFindingMatcher(lostNow), createGrowthTest(lostNow)]
+  const failsNow = createFindingMatcher(lostNow)
+  const hasRegainedPair = createGrowthTest(lostNow)
   const wasUnknown = createFindingMatcher(before.unknownByTest)
   const isUnknown = createFindingMatcher(after.unknownByTest)
   const lostBefore = [...before.failed, ...before.suppressed, ...before.accepted]
-  const [wasLost, hasNewLoss] = [createFindingMatcher(lostBefore), createGrowthTest(lostBefore)]
+  const wasLost = createFindingMatcher(lostBefore)
+  const hasNewLoss = createGrowthTest(lostBefore)
   const hasNewDoubt = createGrowthTest([...lostBefore, ...before.unknownByTest])
   const classifyFailure = (finding: CheckFinding): ChangeKind => {
     if (failedBefore(finding)) return hasNewLoss(finding) ? 'new' : 'still failing'

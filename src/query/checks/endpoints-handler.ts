@@ -64,7 +64,8 @@ const SCHEMA = {
 export const endpointsHandler = defineQuery(builtinQueries.endpoints, SCHEMA, async (params, sources, at) => {
   const { agents, health, hostWarnings } = await readSelectedHosts(sources.store, params, at)
   const selected = new Set(agents.map(({ hostname }) => hostname))
-  const [{ args }, snapshot] = [params, await loadReachability(sources, at)]
+  const { args } = params
+  const snapshot = await loadReachability(sources, at)
   const prefix = parsePrefixArgument(args, getIpVersion(`${args.ip ?? args['ip/prefixlen']}`))
   const rank = ({ state }: EndpointCoverage) => ENDPOINT_STATES.indexOf(state)
   const records = listEndpointCoverage(snapshot)

@@ -171,7 +171,9 @@ async function searchOnsets(
     return new Set(findings.map(identify))
   }
   // Only changes to the rows that the test reads can affect its result.
-  const [tables, hosts, searched] = [new Set<string>(), new Set<string>(), new Set(range.hosts)]
+  const tables = new Set<string>()
+  const hosts = new Set<string>()
+  const searched = new Set(range.hosts)
   const onRead = (table: Table, hostname: string) => {
     tables.add(table.name)
     if (searched.has(hostname)) hosts.add(hostname)
@@ -182,7 +184,9 @@ async function searchOnsets(
     if (failure.since !== undefined)
       onsets.set(failure, { at: failure.since, changed: failure.since, triggers: [] })
   const from = readIntactStart(range, hosts, tables)
-  let [pending, earlier, searchedFrom] = [failed.filter((f) => !onsets.has(f)), snapshot, range.to]
+  let pending = failed.filter((f) => !onsets.has(f))
+  let earlier = snapshot
+  let searchedFrom = range.to
   let limit = FIRST_BATCH_CHANGES
   for (; pending.length > 0 && searchedFrom > from && performance.now() < deadline; limit *= 4) {
     const scan = { hosts: [...hosts], tables: [...tables], from, to: searchedFrom }

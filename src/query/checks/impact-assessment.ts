@@ -80,10 +80,8 @@ async function assessPaths(
     const onPair = createPairListener()
     if (Array.isArray(failure)) return summarizeImpact(failure)
     const flows = [...planRules(snapshot, rules), ...planLearnedFlows(snapshot)]
-    const [paths, steps] = [
-      findPaths(snapshot),
-      assessImpact(snapshot, failure, onPair, alerts.length > 0, flows),
-    ]
+    const paths = findPaths(snapshot)
+    const steps = assessImpact(snapshot, failure, onPair, alerts.length > 0, flows)
     for (const { revision } = paths; paths.revision === revision; ) {
       const { done, value } = steps.next()
       if (done) {

@@ -153,7 +153,8 @@ export const impactHandler: QueryHandler = {
     const { exit } = OUTCOMES[result]
     const subject = formatSelection(selection)
     const headline = toPrintable(`${OUTCOMES[result].headline}${subject && ` without ${subject}`}.`)
-    const [pairs, { isTruncated }] = [[...listing.byResult.values()].flat(), listing]
+    const pairs = [...listing.byResult.values()].flat()
+    const { isTruncated } = listing
     if (args.json !== true)
       return { text: formatImpact(headline, impact, pairs, isTruncated), warnings, exit }
     const content = {

@@ -36,7 +36,8 @@ export function formatCheckJunit({
   exit,
 }: JunitReportInput): string {
   const suites = checks.map(({ line }, i): JunitSuite => {
-    const [check, result] = [toCheckName(line), results[i]!]
+    const check = toCheckName(line)
+    const result = results[i]!
     const findings = comparison ? labelChanges(check, result, comparison) : labelFindings(result)
     const byTest = Map.groupBy(findings, ({ finding }) => finding.test)
     const cases = result.tests.map((test) => toCase(check, test, byTest.get(test.name) ?? []))

@@ -46,7 +46,8 @@ export function formatPerTestReport(
     return [`${name} Test`, unknown > 0 ? `unknown, ${unknown} unverified` : verdict]
   })
   const details = result.tests.flatMap(({ name }) => {
-    const [errors, unverified] = [filterByTest(name, result.failed), filterByTest(name, result.unknownByTest)]
+    const errors = filterByTest(name, result.failed)
+    const unverified = filterByTest(name, result.unknownByTest)
     return [
       ...(errors.length > 0 ? [`${name} Test details:\n${formatFindings(errors)}`] : []),
       ...(unverified.length > 0 ? [`${name} Test unverified:\n${formatFindings(unverified)}`] : []),

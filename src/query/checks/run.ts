@@ -177,7 +177,8 @@ function buildUncountedWarnings(
   { unknown, accepted }: CheckResult,
 ): QueryWarning[] {
   const items = unknown.filter(isAdvisory).length
-  const [check, failures] = [toCheckName(line), accepted.length]
+  const check = toCheckName(line)
+  const failures = accepted.length
   const cut = unknown.filter((finding) => isCutShort(finding) && finding.about !== WHOLE_NETWORK)
   return [
     ...(cut[0] ? [queryWarnings.create('cut-short', { check, items: cut.length, why: cut[0].reason })] : []),

@@ -24,7 +24,8 @@ export async function buildNotFoundWarnings(
 ): Promise<QueryWarning[]> {
   const result: QueryWarning[] = []
   for (const argument of Object.keys(args)) {
-    const [value, target] = [getStringArgument(args, argument), findArgumentField(table, argument)]
+    const value = getStringArgument(args, argument)
+    const target = findArgumentField(table, argument)
     if (value === undefined || !target) continue
     const { label, field } = target
     if (argument === 'state') {

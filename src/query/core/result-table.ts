@@ -57,7 +57,8 @@ export function createRowRenderer(
       .filter((agent) => !isTableCurrent(agent, getTableTitle(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
-  const [extra, polledHosts] = [listDerivedColumns(table, spec), listPolledHosts(agents)]
+  const extra = listDerivedColumns(table, spec)
+  const polledHosts = listPolledHosts(agents)
   return {
     name: table.title ?? table.name,
     headers: spec.columns.map(({ header }) => header),

@@ -54,7 +54,8 @@ export function parseTimeRange({ args }: QueryParams, now: number): HistoryRange
   if (args.around === true || inputs.every((input) => input === undefined)) return undefined
   const reference = findRangeReference(inputs.map(String), now)
   const times = inputs.map((input) => requireTime(input, reference))
-  const [from, to] = [Math.min(...times), Math.max(...times)]
+  const from = Math.min(...times)
+  const to = Math.max(...times)
   if (from > now) throw new ApiError(apiErrors.create('times-to-come', { now: formatIsoSeconds(now) }))
   if (from === to) throw new ApiError(apiErrors.create('same-times'))
   return { from, to }

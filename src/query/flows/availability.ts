@@ -59,7 +59,8 @@ export class AvailabilityMeter {
     // An accepted or suppressed loss is not recorded.
     const lastEnd = [...down, ...unknown].reduce((latest, [, end]) => Math.max(latest, end), 0)
     if (isBroken) unknown.push([lastEnd, range.to])
-    const [downMs, notUpMs] = [this.sum(down), this.sum([...down, ...unknown])]
+    const downMs = this.sum(down)
+    const notUpMs = this.sum([...down, ...unknown])
     const upMs = range.to - range.from - notUpMs
     return {
       outageIds: [...new Set(own.map(({ outage }) => outage.id))],
@@ -70,7 +71,8 @@ export class AvailabilityMeter {
   }
 
   private sum(spans: readonly Span[]): number {
-    let [totalMs, covered] = [0, this.range.from]
+    let totalMs = 0
+    let covered = this.range.from
     for (const [start, end] of spans.toSorted(([a], [b]) => a - b)) {
       totalMs += Math.max(0, Math.min(end, this.range.to) - Math.max(start, covered))
       covered = Math.max(covered, end)

@@ -92,10 +92,8 @@ export const flowsHandler = defineQuery(builtinQueries.flows, SCHEMA, async (par
   const meter = new AvailabilityMeter(await readOutages(sources, range, at), range)
   const rules = (await sources.intent()).filter(({ kind }) => kind !== 'anycast')
   const snapshot = await loadReachability(sources, at, { rules })
-  const [isNamed, selected] = [
-    createNameFilter(params.args, 'name'),
-    new Set(agents.map((one) => one.hostname)),
-  ]
+  const isNamed = createNameFilter(params.args, 'name')
+  const selected = new Set(agents.map((one) => one.hostname))
   const isOnSelected = (flow: RulePlan) =>
     params.hostname === undefined ||
     [...flow.sources, ...flow.destinations.flatMap(({ owner, host }) => owner ?? host ?? [])].some(

@@ -57,7 +57,8 @@ function parseScrapeRequest(parameters: URLSearchParams): ScrapeRequest {
   const unknown = collectors.find((name) => !COLLECTORS.includes(name))
   if (unknown !== undefined)
     throw refuse(`Unknown collector "${truncatePrintable(unknown)}". Use ${COLLECTORS.join(', ')}.`)
-  const [hostname, role] = [parameters.get('hostname'), parameters.get('role')]
+  const hostname = parameters.get('hostname')
+  const role = parameters.get('role')
   if (hostname !== null && (hostname === '' || hostname.length > MAX_HOSTNAME_CHARS))
     throw refuse(`The parameter hostname must be a name or pattern of 1 to ${MAX_HOSTNAME_CHARS} characters.`)
   if (role !== null && role !== 'master') throw refuse('The only value of the parameter role is master.')

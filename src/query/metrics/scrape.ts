@@ -61,7 +61,8 @@ export interface ScrapeRequest {
 export async function scrapeStore(handle: StoreHandle, request: ScrapeRequest): Promise<Uint8Array> {
   const store = new LocalStoreReader({ get: async () => handle })
   const exposition = new Exposition()
-  const [health, now] = [await store.health(), Date.now()]
+  const health = await store.health()
+  const now = Date.now()
   exposition.add(stateMetrics, [{ health, now }])
   // Queries aggregate over the servers, where the old values of one would mask those of the others.
   if (!isReplicaStale(health, now) && (health.isMaster || !request.isMasterOnly))
@@ -196,7 +197,8 @@ class NetworkScrape {
       agents.filter((agent) => !isPolled(agent)),
     )
     for (const agent of agents.filter(isPolled)) {
-      const [{ hostname }, { deviceState }] = [agent, evaluateDevice(agent, health, now)]
+      const { hostname } = agent
+      const { deviceState } = evaluateDevice(agent, health, now)
       exposition.add(
         deviceMetrics,
         DEVICE_STATES.map((state) => ({ hostname, state, isCurrent: state === deviceState })),

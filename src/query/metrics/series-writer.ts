@@ -1,4 +1,6 @@
-const [ZERO, SPACE, LINE_FEED] = [0x30, 0x20, 0x0a]
+const ZERO = 0x30
+const SPACE = 0x20
+const LINE_FEED = 0x0a
 /** The longest text of a number, such as -0.0000012345678901234567, with a space and a line feed. */
 const MAX_VALUE_BYTES = 27
 /** `copy` moves four bytes at a time, so it reads and writes up to three too many. */

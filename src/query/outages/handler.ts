@@ -71,7 +71,8 @@ export const outagesHandler = defineQuery(
     const unknown = found.gaps.slice(0, MAX_RECORDS).map(toGapJson)
     const single = id === undefined ? undefined : found.outages[0]
     const changes = single && (await listIncidentChanges(single, sources, at))
-    const [count, isMarkdown] = [found.outages.length, args.markdown === true]
+    const count = found.outages.length
+    const isMarkdown = args.markdown === true
     if (args.json === true) {
       const content = {
         ...(args.count === true ? { count } : { outages, unknown, ...(changes && { changes }) }),

@@ -95,7 +95,8 @@ function findInstallation(gaps: readonly RecordingGap[], { from, to }: HistoryRa
 /** A loss that a timer revealed began while the timer ran, and most likely with its cause. */
 function backdateStart({ timeoutMs, cause }: Outage, start: Boundary): Boundary {
   if (timeoutMs === undefined || start.uncertaintyMs === undefined) return start
-  const [earliest, latest] = [start.time - start.uncertaintyMs - timeoutMs, start.time + start.uncertaintyMs]
+  const earliest = start.time - start.uncertaintyMs - timeoutMs
+  const latest = start.time + start.uncertaintyMs
   const time = cause && cause.time >= earliest ? Math.min(cause.time, start.time) : start.time
   return { time, uncertaintyMs: Math.max(time - earliest, latest - time) }
 }
@@ -116,7 +117,8 @@ export function involvesNode(outage: Outage, matches: (hostname: string) => bool
 
 /** Reads on to the present, because a row is complete only when it leaves the store. */
 function readHistory(history: HistoryAccess, from: number, now: number) {
-  const [rows, deletions] = [new Map<string, string>(), new Map<string, number>()]
+  const rows = new Map<string, string>()
+  const deletions = new Map<string, number>()
   const writes = new Map<string, number>()
   const toGap = (start: number, end: number): RecordingGap => ({ start, end, reason: 'no-history' })
   const { host, table } = OUTAGE_SERIES

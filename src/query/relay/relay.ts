@@ -158,7 +158,8 @@ export class QueryRelay {
   private async queryServer(server: string, request: UpstreamRequest): Promise<HttpReply> {
     const response = await this.sendRequest(server, request)
     const { statusCode: status = 500, headers } = response
-    const [warningHeader, exitHeader] = [headers[WARNING_HEADER], headers[EXIT_STATUS_HEADER]]
+    const warningHeader = headers[WARNING_HEADER]
+    const exitHeader = headers[EXIT_STATUS_HEADER]
     const extra = {
       ...(typeof warningHeader === 'string' ? { warningText: decodeURIComponent(warningHeader) } : {}),
       ...(typeof exitHeader === 'string' && /^[0-3]$/.test(exitHeader)

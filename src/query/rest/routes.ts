@@ -87,7 +87,8 @@ function takeFormatArguments(
 
 /** Removes the paging parameters, which are not part of the command line. */
 function takePage(values: Map<string, string>): QueryParams['page'] {
-  const [limitText, cursor] = [values.get('limit'), values.get('cursor')]
+  const limitText = values.get('limit')
+  const cursor = values.get('cursor')
   if (limitText === undefined && cursor === undefined) return undefined
   values.delete('limit')
   values.delete('cursor')

@@ -16,10 +16,12 @@ export function diffResults(before: JsonResult, after: JsonResult): JsonResult {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
   return Object.fromEntries(
     [...names].flatMap((name) => {
-      const [oldValue, newValue] = [before[name], after[name]]
+      const oldValue = before[name]
+      const newValue = after[name]
       if (toSafeJson(oldValue ?? null) === toSafeJson(newValue ?? null)) return []
       if (!Array.isArray(oldValue ?? []) || !Array.isArray(newValue ?? [])) return [[name, newValue ?? null]]
-      const [oldItems, newItems] = [serializeItems(oldValue), serializeItems(newValue)]
+      const oldItems = serializeItems(oldValue)
+      const newItems = serializeItems(newValue)
       return [
         [name, { gone: subtractMultiset(oldItems, newItems), new: subtractMultiset(newItems, oldItems) }],
       ]
@@ -48,7 +50,8 @@ const RETRY_AFTER_SECONDS = 60
 /** The latest result of each watch stays in memory, so its size is limited. */
 const MAX_RESULT_CHARS = 4 * 2 ** 20
 /** Each pause lasts at least four times the last poll, so watches use at most a fifth of the time. */
-const [MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO] = [1000, 4]
+const MIN_POLL_INTERVAL_MS = 1000
+const IDLE_TO_WORK_RATIO = 4
 /** Keepalives are needed because an idle connection is closed after 60 s. */
 const KEEPALIVE_INTERVAL_MS = 15_000
 

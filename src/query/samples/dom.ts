@@ -61,8 +61,10 @@ export const domHandler = defineSampleQuery({
   selector: { argument: 'interface', label: 'port with optical diagnostics' },
   emptyWarning: queryWarnings.create('no-optics'),
   toRecords({ data }, select, args) {
-    const [type, wanted] = [findType(args), getStringArgument(args, '1-32')]
-    const [quantity, listLanes] = [QUANTITY_BY_TYPE[type], createLaneLister(data)]
+    const type = findType(args)
+    const wanted = getStringArgument(args, '1-32')
+    const quantity = QUANTITY_BY_TYPE[type]
+    const listLanes = createLaneLister(data)
     return select(data)
       .flatMap(([name, module]) => toRecords(name, type, module[quantity], listLanes(name, quantity)))
       .filter(({ channel }) => wanted === undefined || channel === null || channel === Number(wanted))

@@ -99,7 +99,9 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
     agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const past = health.past && (await query.readPast?.(sources, at, agents.map(toHostname), args))
     const names = new NameSelection(args, selector.argument)
-    const [hosts, missing, omitted] = [[] as HostRecords<Item>[], [] as AgentRecord[], [] as AgentRecord[]]
+    const hosts = [] as HostRecords<Item>[]
+    const missing = [] as AgentRecord[]
+    const omitted = [] as AgentRecord[]
     const remarks: SampleRemark[] = []
     let valueCount = 0
     for (let i = 0; i < agents.length; i += HOSTS_PER_READ) {

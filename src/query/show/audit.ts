@@ -109,7 +109,8 @@ const resolveUnfinished = (entry: AuditEntry): AuditEntry =>
 
 function toJson(entry: AuditEntry): Record<string, unknown> {
   const { id, server, user, runAs = null, source, address = null, action, result, code = null, count } = entry
-  const [time, args] = [entry.time / 1000, entry.arguments ?? {}]
+  const time = entry.time / 1000
+  const args = entry.arguments ?? {}
   return { time, server, user, runAs, source, address, result, action, arguments: args, code, count, id }
 }
 

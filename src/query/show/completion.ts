@@ -34,7 +34,8 @@ async function listCompletions(
   { args, hostname, selectedHosts }: QueryParams,
   { store: reader, snapshots }: QueryDataSources,
 ): Promise<string[]> {
-  const [prefix = '', argument] = [getStringArgument(args, 'prefix'), getStringArgument(args, 'argument')]
+  const prefix = getStringArgument(args, 'prefix') ?? ''
+  const argument = getStringArgument(args, 'argument')
   const hasPrefix = (name: string) => name.startsWith(prefix)
   const sortAndLimit = (candidates: readonly string[]) =>
     [...new Set(candidates)].sort(naturalCompare).slice(0, MAX_COMPLETIONS)

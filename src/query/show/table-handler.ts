@@ -67,7 +67,8 @@ function createChangeFilter(spec: TableQuerySpec, matches: RowFilter, { args }: 
     }
   }
   return ({ before, after, ...change }) => {
-    const [matchedBefore, matchesAfter] = [isMatch(before), isMatch(after)]
+    const matchedBefore = isMatch(before)
+    const matchesAfter = isMatch(after)
     if (!matchedBefore && !matchesAfter) return undefined
     if (!narrowRow) return { ...change, ...(before ? { before } : {}), ...(after ? { after } : {}) }
     const narrowed = {

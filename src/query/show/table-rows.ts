@@ -109,7 +109,8 @@ async function readFirstRows(
   maxChars: number,
   limit = Number.POSITIVE_INFINITY,
 ): Promise<FirstRows> {
-  const [rows, read]: [StoredRow[], SelectedBatch[]] = [[], []]
+  const rows: StoredRow[] = []
+  const read: SelectedBatch[] = []
   let last: RowPosition | undefined
   let chars = 0
   // Not `for await`, which would close the generator on return.
@@ -172,14 +173,16 @@ async function* streamTable(
 }
 
 async function* splitIntoChunks(batches: Batches): AsyncGenerator<StoredRow[]> {
-  let [rows, chars]: [StoredRow[], number] = [[], 0]
+  let rows: StoredRow[] = []
+  let chars: number = 0
   for await (const { selected } of batches)
     for (const item of selected) {
       for (const stored of item.rows) rows.push(stored)
       chars += estimateSelectedChars(item)
       if (chars < CHUNK_CHARS) continue
       yield rows
-      ;[rows, chars] = [[], 0]
+      rows = []
+      chars = 0
       await yieldToEventLoop()
     }
   if (rows.length > 0) yield rows

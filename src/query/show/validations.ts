@@ -106,7 +106,8 @@ export const validationHistoryHandler = defineQuery(
 )
 
 function createValidationFilter(args: QueryArguments): (validation: ValidationStatus) => boolean {
-  const [matchesName, matchesCheck] = [createNameFilter(args, 'name'), createNameFilter(args, 'check')]
+  const matchesName = createNameFilter(args, 'name')
+  const matchesCheck = createNameFilter(args, 'check')
   return ({ name, check }) => matchesName(name) && matchesCheck(check)
 }
 

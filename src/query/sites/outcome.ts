@@ -36,7 +36,8 @@ export function evaluateResults(
   const lacking = results.filter(({ result }) => lacksSubject(result, hasVerdict, args.against === true))
   const isFound = results.some((one) => !(one.result instanceof SiteError) && !lacking.includes(one))
   const sites: SiteOutcome[] = []
-  const [missingNotes, siteNotes]: [MessageJson[], MessageJson[]] = [[], []]
+  const missingNotes: MessageJson[] = []
+  const siteNotes: MessageJson[] = []
   let isComplete = true
   for (const one of results) {
     const { site, server, result } = one

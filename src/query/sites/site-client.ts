@@ -110,7 +110,8 @@ export class SiteClient {
     const { promise, resolve, reject } = Promise.withResolvers<Attempt[]>()
     const waiting = [this.preferred, ...this.access.servers.filter((server) => server !== this.preferred)]
     const attempts: Attempt[] = []
-    let [running, timer]: [number, NodeJS.Timeout | undefined] = [0, undefined]
+    let running: number = 0
+    let timer: NodeJS.Timeout | undefined
     const scheduleNext = (delayMs: number) => {
       clearTimeout(timer)
       timer = setTimeout(startNext, delayMs).unref()
@@ -218,10 +219,8 @@ function summarizeFailures(attempts: readonly Attempt[]): SiteError {
 
 function toSiteResponse(response: IncomingMessage): SiteResponse {
   const getHeader = (name: string) => response.headers[name]?.toString()
-  const [warning, isDelimited] = [
-    getHeader(WARNING_HEADER),
-    (getHeader('content-length') ?? getHeader('transfer-encoding')) !== undefined,
-  ]
+  const warning = getHeader(WARNING_HEADER)
+  const isDelimited = (getHeader('content-length') ?? getHeader('transfer-encoding')) !== undefined
   // Without a length, a connection that broke would look like the end of the answer.
   if (!isDelimited) throw new SiteError('invalid', 'it has no length')
   return {

@@ -35,7 +35,8 @@ const TARGET_LINE_CHARS = 2 ** 16
 const MAX_VALUE_BYTES = 64 * 2 ** 20
 
 /** SQLite result codes. */
-const [SQLITE_AUTH, SQLITE_NOMEM] = [23, 7]
+const SQLITE_AUTH = 23
+const SQLITE_NOMEM = 7
 
 /** Only reading and computing are allowed: no writes and no file access. */
 const ALLOWED_ACTIONS: ReadonlySet<number> = new Set([
@@ -174,7 +175,8 @@ class SqlEngine {
 function sendResultRows(statement: StatementSync, send: (message: SqlEngineMessage) => void): void {
   const columns = statement.columns()
   send({ columns: columns.map(({ name }) => name), declared: columns.map(({ type }) => type) })
-  let [totalChars, bufferedChars] = [0, 0]
+  let totalChars = 0
+  let bufferedChars = 0
   let rows: SqlValue[][] = []
   for (const rawRow of statement.iterate() as Iterable<unknown>) {
     const row = (rawRow as unknown[]).map(toSqlValue)

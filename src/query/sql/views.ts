@@ -20,7 +20,8 @@ export interface SqlView {
 }
 
 /** Suffixes of the fields that hold a row's values before and after a change. */
-export const [BEFORE_SUFFIX, AFTER_SUFFIX] = ['Before', 'After']
+export const BEFORE_SUFFIX = 'Before'
+export const AFTER_SUFFIX = 'After'
 
 /** Lists the fields that identify a row across all hosts. */
 const listKeyFields = (table: Table) => ['hostname', ...table.keys]

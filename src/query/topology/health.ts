@@ -81,7 +81,8 @@ export function assessTopology(
       const { name: hostname, agentStatus = null } = node
       const problems = selectProblems([...placer.list(hostname), ...listSessionFindings(node, placer)])
       const probes = lossByHost.get(hostname)
-      const [labels, deviceState] = [state.labels.get(hostname), deviceStates.get(hostname)]
+      const labels = state.labels.get(hostname)
+      const deviceState = deviceStates.get(hostname)
       return {
         hostname,
         agentStatus,

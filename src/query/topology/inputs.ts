@@ -87,7 +87,8 @@ export async function readTopologyState(
   const isCurrent = (table: Table, { hostname }: StoredRow) => !!snapshot.identifyRows(table, hostname)
   const flatten = (table: Table, fields: readonly string[], isWanted: (row: Row) => boolean) =>
     select(table, isWanted).map((stored) => toFlatRow(stored, fields, isCurrent(table, stored)))
-  const [cables, neighbors] = [new CableGraph(snapshot), NeighborMemory.of(snapshot)]
+  const cables = new CableGraph(snapshot)
+  const neighbors = NeighborMemory.of(snapshot)
   const heard = Map.groupBy(
     select(lldpTable, () => true),
     ({ hostname }) => hostname,

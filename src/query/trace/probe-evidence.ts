@@ -29,10 +29,8 @@ export function addProbeEvidence(network: ForwardingView, result: TraceResult): 
   const stored = findProbe(network, result)
   if (!stored) return result
   const { hostname, row, agentTime } = stored
-  const [source, target] = [
-    formatFieldForEvent(row, 'source') ?? '',
-    formatFieldForEvent(row, 'target') ?? '',
-  ]
+  const source = formatFieldForEvent(row, 'source') ?? ''
+  const target = formatFieldForEvent(row, 'target') ?? ''
   const toNumber = (value: unknown) => (typeof value === 'number' ? value : null)
   const probe = {
     hostname,

@@ -45,7 +45,8 @@ export function createTracer(params: QueryParams, wantsReply = isAnyDelivered) {
 }
 
 function parseTraceRequest({ args }: QueryParams): TraceRequest {
-  const [from, vrf] = [getStringArgument(args, 'source') ?? '', getStringArgument(args, 'vrf')]
+  const from = getStringArgument(args, 'source') ?? ''
+  const vrf = getStringArgument(args, 'vrf')
   const mac = parseMacArgument(args)
   const ip = normalizeIp(getStringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
@@ -98,11 +99,10 @@ function parseTransport(args: QueryArguments, isMacTrace: boolean): Transport | 
     if (/^\d{1,5}$/.test(text) && Number(text) >= min && Number(text) <= 65_535) return Number(text)
     throw refuse(`the ${label} must be a number from ${min} to 65535`)
   }
-  const [destinationPort, sourcePort] = [
-    readNumber('dst-port', 'port', 1),
-    readNumber('src-port', 'source port', 1),
-  ]
-  const [size, name] = [readNumber('packet-size', 'size', 28), getStringArgument(args, 'ip-protocol')]
+  const destinationPort = readNumber('dst-port', 'port', 1)
+  const sourcePort = readNumber('src-port', 'source port', 1)
+  const size = readNumber('packet-size', 'size', 28)
+  const name = getStringArgument(args, 'ip-protocol')
   const hasPort = destinationPort !== undefined || sourcePort !== undefined
   if (!hasPort && size === undefined && name === undefined) return undefined
   if (isMacTrace) throw refuse('a trace to a MAC address takes no protocol, port or size')

@@ -95,7 +95,8 @@ export async function traceForward(network: ForwardingView, request: TraceReques
   const resolved = { ...request, from }
   const paths: TracePath[] = []
   let isTruncated = false
-  const [startedMs, cpuStartMs] = [performance.now(), readThreadCpuMs()]
+  const startedMs = performance.now()
+  const cpuStartMs = readThreadCpuMs()
   let lastYieldMs = startedMs
   for (const path of generatePaths(network, resolved)) {
     isTruncated = path !== undefined && paths.length === MAX_PATHS
@@ -151,7 +152,8 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
     fewest.set(hostname, Math.min(hops.length, fewest.get(hostname) ?? Infinity))
   }
   return paths.map((path) => {
-    const [nodes, shortest] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
+    const nodes = path.hops.length
+    const shortest = fewest.get(path.hops[0]!.hostname)!
     if (!isDelivered(path) || nodes <= shortest) return path
     return { ...path, ...addPathWarning(path, pathWarnings.create('longer', { nodes, fewest: shortest })) }
   })

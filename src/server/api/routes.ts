@@ -202,7 +202,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/servers/config', async (request, reply) => {
     const { mine: localReport, peers, reports } = await pollCluster(deps)
-    const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
+    const rows = buildServerConfigRows(localReport, peers)
+    const pending = listPendingChanges(reports)
     const access = await fetchReadAccessStatus(deps, reports)
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending), ...access }
     const text = formatServerConfigTable(rows) + formatReadAccessStatus(access)

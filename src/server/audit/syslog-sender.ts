@@ -18,7 +18,8 @@ const TIMEOUT_MS = 10_000
 const MIN_LINGER_MS = 200
 /** `log audit` in RFC 5424. */
 const AUDIT_FACILITY = 13
-const [WARNING_LEVEL, NOTICE_LEVEL] = [4, 5]
+const WARNING_LEVEL = 4
+const NOTICE_LEVEL = 5
 
 function encodeAuditMessage(entry: AuditEntry): Buffer {
   const { id, time, server, user, runAs, source, address, action, result, code, count } = entry

@@ -179,7 +179,8 @@ export class SessionManager {
   verify(session: string): SessionClaims | undefined {
     const [text = '', signature = '', ...extra] = session.split('.')
     // Compare as text: the same bytes have several base64 encodings, and each would count as its own session.
-    const [actual, expected] = [Buffer.from(signature), Buffer.from(this.sign(text))]
+    const actual = Buffer.from(signature)
+    const expected = Buffer.from(this.sign(text))
     const isSigned =
       extra.length === 0 && actual.length === expected.length && timingSafeEqual(actual, expected)
     if (!isSigned && !this.isKeptThroughRotation(session)) return undefined

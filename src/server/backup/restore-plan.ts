@@ -81,7 +81,8 @@ async function planSetting(request: PlanRequest, item: RestoreItem): Promise<Out
   const { current, backup, mode } = request
   const hash = await readHash(current, item)
   const savedHash = item.key === 'c:devices' ? await readUsableDevices(request) : await readHash(backup, item)
-  const [here, saved] = [toSettingRecords(item, hash), toSettingRecords(item, savedHash)]
+  const here = toSettingRecords(item, hash)
+  const saved = toSettingRecords(item, savedHash)
   const { added, changed, removed } = compareRecords(here, saved)
   // The only record of a field has the name of the setting.
   const describe: typeof formatRecordNames = (lists) => (item.field ? '' : formatRecordNames(lists))

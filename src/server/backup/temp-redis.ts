@@ -80,7 +80,8 @@ export class TempRedis {
    */
   async unpack(path: string, identities: readonly string[] = []): Promise<number> {
     const { directory } = this
-    let [bytes, checkedAt] = [0, -SPACE_CHECK_INTERVAL_BYTES]
+    let bytes = 0
+    let checkedAt = -SPACE_CHECK_INTERVAL_BYTES
     const spaceGuard = new Transform({
       async transform(chunk: Buffer, _, done) {
         bytes += chunk.length

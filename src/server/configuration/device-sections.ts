@@ -185,7 +185,8 @@ function listDeviceProblems(context: PlanContext): Problem[] {
   const agents = new Set(agentHosts)
   const byAddress = Map.groupBy(after(devicesSection), ([, entry]) => formatDeviceAddress(entry))
   const findProblem = (name: string, entry: Entry, credential: string) => {
-    const [previous, login] = [before(devicesSection).get(name), after(credentialsSection).get(credential)]
+    const previous = before(devicesSection).get(name)
+    const login = after(credentialsSection).get(credential)
     if (!login) return `it uses the credential ${credential}, which would not exist`
     if (unlisted.has(name))
       return `it would get the changed credential ${credential}, but is not among the file's devices. Add it, or use prune`

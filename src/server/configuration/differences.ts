@@ -18,12 +18,14 @@ export function listObjectChanges(
 ): ObjectChange[] {
   const listShared = (objects: Objects) =>
     section.isOrdered ? [...objects.keys()].filter((name) => before.has(name) && after.has(name)) : []
-  const [oldOrder, newOrder] = [listShared(before), listShared(after)]
+  const oldOrder = listShared(before)
+  const newOrder = listShared(after)
   return [...new Set([...after.keys(), ...before.keys()])].flatMap((name): ObjectChange | [] => {
     const object = { section: section.key, name }
     if (!after.has(name)) return { action: 'delete', ...object, fields: [] }
     const values = [before.get(name), after.get(name)]
-    const [old, next] = [toFields(values[0]), toFields(values[1])]
+    const old = toFields(values[0])
+    const next = toFields(values[1])
     const fields = Object.keys({ ...next, ...old })
       .filter((key) => !isDeepStrictEqual(old[key], next[key]) && !(key === 'name' && isList(section)))
       .map((key) => {

@@ -40,7 +40,8 @@ export async function planConfiguration(
     hasSecrets: (section, name) => reader.hasSecrets(section, name),
   }
   for (const section of SECTIONS) {
-    const [stored, listed] = [context.before(section), await reader.read(section, context)]
+    const stored = context.before(section)
+    const listed = await reader.read(section, context)
     if (!listed) continue
     const objects = request.prune ? listed : mergeObjects(section, stored, listed)
     const { name = '' } = request

@@ -81,7 +81,8 @@ export const thresholdsSection: Section<Entry> = {
     for (const [name, entry] of DEFAULTS) if (!objects.has(name)) objects.set(name, entry)
   },
   listProblems({ after, listChanged }) {
-    const [rules, channels] = [listChanged(thresholdsSection), listChanged(channelsSection)]
+    const rules = listChanged(thresholdsSection)
+    const channels = listChanged(channelsSection)
     return [...after(thresholdsSection)].flatMap(([name, entry]) =>
       (entry.channels ?? [])
         .filter((one) => !after(channelsSection).has(one) && (rules.includes(name) || channels.includes(one)))

@@ -54,7 +54,8 @@ export class ClusterState {
     const text = this.disk.read(this.path)
     const copyText = this.disk.read(this.copyPath)
     if (!this.disk.exists(this.path)) return
-    const [primary, copied] = [parseStateFile(text), parseStateFile(copyText)]
+    const primary = parseStateFile(text)
+    const copied = parseStateFile(copyText)
     if (primary && !(copied && hasCorruptKey(primary, copied))) {
       this.file = primary
       if (text !== copyText) this.disk.writeCopy(this.copyPath, formatStateFile(primary))

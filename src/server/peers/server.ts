@@ -145,7 +145,8 @@ export function createPeerServer(
       throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   }
   const authenticate = (raw: IncomingMessage, route: string) => {
-    const [ip, source] = [getSender({ raw }), getRemoteAddress(raw.socket)]
+    const ip = getSender({ raw })
+    const source = getRemoteAddress(raw.socket)
     verifyPeerCertificate(state, ip, getPeerFingerprint(raw.socket), handlers.candidates, ip === source)
     sources.record(ip, source)
     if (!PROPOSED_SERVER_ROUTES.includes(route)) requireMember(ip)

@@ -60,7 +60,8 @@ export const formatStateFile = ({ json }: ClusterStateFile): string => `${JSON.s
 export function updateStateFile(previous: ClusterStateFile, state: PersistedClusterState): ClusterStateFile {
   const json: Record<string, unknown> = { ...state, ...pickUnknown(previous.json, previous.state) }
   for (const [name, fields] of Object.entries(IDENTIFYING_FIELDS)) {
-    const [before, after] = [recordAt(previous.state, name), recordAt(state, name)]
+    const before = recordAt(previous.state, name)
+    const after = recordAt(state, name)
     if (before && after && fields.every((field) => before[field] === after[field]))
       json[name] = { ...after, ...pickUnknown(recordAt(previous.json, name)!, before) }
   }

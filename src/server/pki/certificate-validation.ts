@@ -66,7 +66,8 @@ export function combinePemFiles(files: PemFiles): string {
 export function requireCurrentChain(pem: string, now: number): void {
   for (const [index, { validFromDate, validToDate }] of parseChain(pem).entries()) {
     const name = index === 0 ? 'the certificate' : `certificate ${index + 1} in the file`
-    const [from, until] = [validFromDate.getTime(), validToDate.getTime()]
+    const from = validFromDate.getTime()
+    const until = validToDate.getTime()
     if (from > now) reject(`${name} is not valid before ${formatIsoSeconds(from)}. Check this server's clock`)
     if (until <= now) reject(`${name} expired on ${formatIsoSeconds(until)}`)
   }

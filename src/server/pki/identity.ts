@@ -54,7 +54,8 @@ export function loadOrCreateTlsIdentity(
 function parseIdentity(text: string): ServerTlsIdentity | undefined {
   const pemBlock = (label: string) =>
     new RegExp(`-----BEGIN ${label}-----[^-]+-----END ${label}-----\n`).exec(text)?.[0] ?? ''
-  const [key, certificate] = [pemBlock('(?:EC )?PRIVATE KEY'), pemBlock('CERTIFICATE')]
+  const key = pemBlock('(?:EC )?PRIVATE KEY')
+  const certificate = pemBlock('CERTIFICATE')
   try {
     const x509 = new X509Certificate(certificate)
     if (!x509.checkPrivateKey(createPrivateKey(key))) return undefined

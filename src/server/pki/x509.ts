@@ -32,7 +32,8 @@ export function generateKeyAndCertificate(
 ): { key: string; certificate: string } {
   const directory = mkdtempSync(join(tmpdir(), 'netq-pair-'))
   try {
-    const [key, certificate] = [join(directory, 'key'), join(directory, 'crt')]
+    const key = join(directory, 'key')
+    const certificate = join(directory, 'crt')
     const argv = [
       ...[...OPENSSL_REQ_ARGS, '-subj', `/${subject}`],
       ...extensions.flatMap((extension) => ['-addext', extension]),

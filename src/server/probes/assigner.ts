@@ -99,7 +99,8 @@ export class ProbeAssigner {
         | AssignedPair
         | FlowProbe
       )[]
-      const [previous, flows] = [assigned.filter((one) => one.kind !== 'flow'), flowsByHost.get(host) ?? []]
+      const previous = assigned.filter((one) => one.kind !== 'flow')
+      const flows = flowsByHost.get(host) ?? []
       const wantedKeys = new Set(wanted.map(toPairKey))
       const withdrawn = previous.filter(
         (pair) =>
@@ -159,7 +160,9 @@ async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader)
         for (const ip of toListItems(row.addresses))
           if (virtualAddresses.size < MAX_ADDRESSES_PER_NODE) virtualAddresses.add(ip)
       } else if (addresses.length < MAX_ADDRESSES_PER_NODE) {
-        const [address, name, vrf] = [row.address, row.interface, row.vrf]
+        const address = row.address
+        const name = row.interface
+        const vrf = row.vrf
         if (typeof address === 'string' && typeof name === 'string' && typeof vrf === 'string')
           addresses.push({ address, interface: name, vrf, since })
       }

@@ -129,10 +129,8 @@ function selectNodeEndpoints(
       probePairSchema.shape.target.safeParse(toBareAddress(address)).success &&
       parsePrefix(address.address),
   )
-  const [onPorts, loopbacks] = [
-    valid.filter((address) => getKind(address) === 'host'),
-    valid.filter((address) => getKind(address) !== 'host'),
-  ]
+  const onPorts = valid.filter((address) => getKind(address) === 'host')
+  const loopbacks = valid.filter((address) => getKind(address) !== 'host')
   // The link and SVI addresses of a router are often reachable only by accident, as behind an MLAG pair.
   const isRouter = loopbacks.length > 0 && (node.runsRoutingProtocol || node.vteps.size > 0)
   const selected = isRouter ? loopbacks : [...loopbacks, ...preferDataPlane(node, onPorts, servers)]
@@ -142,7 +140,9 @@ function selectNodeEndpoints(
     .map((address): Endpoint => {
       const prefix = parsePrefix(address.address)!
       const subnet = `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`
-      const [{ hostname }, { vrf }, { version }] = [node, address, prefix]
+      const { hostname } = node
+      const { vrf } = address
+      const { version } = prefix
       return { hostname, vrf, address: toBareAddress(address), version, subnet, kind: getKind(address) }
     })
   const perSubnet = Map.groupBy(endpoints, ({ vrf, subnet }) => `${vrf} ${subnet}`)

@@ -9,7 +9,8 @@ import type { Endpoint } from './endpoints.ts'
 import { forEachInSlices } from './time-slices.ts'
 
 /** The pairs that a node answers, and those that it answers or sends. They bound its replies too. */
-const [MAX_INBOUND_PAIRS, MAX_TOTAL_PAIRS] = [32, 42]
+const MAX_INBOUND_PAIRS = 32
+const MAX_TOTAL_PAIRS = 42
 /** How far a source looks along a ring for targets with spare capacity. */
 const MAX_RING_STEPS = 64
 

@@ -191,7 +191,8 @@ export class NftablesRateLimiter {
   }
 
   private writeElements(nft: NftProcess, family: NftFamily, name: string, values: readonly string[]): void {
-    const [set, elements] = [`${family} ${this.table} ${name}`, [...new Set(values)].sort().join(', ')]
+    const set = `${family} ${this.table} ${name}`
+    const elements = [...new Set(values)].sort().join(', ')
     if (elements === (this.written.get(set) ?? '')) return
     nft.send(`flush set ${set}${elements === '' ? '' : `; add element ${set} { ${elements} }`}`)
     this.written.set(set, elements)

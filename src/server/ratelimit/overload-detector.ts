@@ -43,7 +43,8 @@ export class OverloadDetector {
   }
 
   private isStoring(): boolean {
-    const [first, last] = [this.samples[0], this.samples.at(-1)]
+    const first = this.samples[0]
+    const last = this.samples.at(-1)
     if (!first || !last) return false
     const received = last.receivedBytes - first.receivedBytes
     return received > 0 && last.replicatedBytes - first.replicatedBytes >= MIN_REPLICATED_RATIO * received

@@ -91,7 +91,8 @@ export class DiskFlusher {
       // Without a new marker, an election could not tell the servers that have these writes from the others.
       await callStoreFunction(redis, 'netq_advance')
       const position = await readReplicationPosition(redis)
-      const [peers, flushes] = [listPeers(), this.startFlushes(position)]
+      const peers = listPeers()
+      const flushes = this.startFlushes(position)
       await waitForMajority(flushes)
       risk = 'a failover'
       const required = peers.length > 0 ? await listRequiredCopies?.() : []

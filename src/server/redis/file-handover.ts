@@ -36,7 +36,8 @@ export class RedisFileHandover {
    */
   async update(): Promise<void> {
     const { paths } = this
-    const [service, redis] = [readServiceAccount(paths), readRedisAccount(paths)]
+    const service = readServiceAccount(paths)
+    const redis = readRedisAccount(paths)
     if (!service || !redis) return
     const isSeparate = redis.uid !== service.uid
     const processes = await Promise.all(PROGRAMS.map((name) => this.services.running(name)))

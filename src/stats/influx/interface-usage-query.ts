@@ -81,7 +81,9 @@ async function readDownsampled(
   )
   return firsts.flatMap((first) => {
     const name = seriesName(first)
-    const [inSteps, last, counted] = [between!.get(name), end!.get(name), count!.get(name)]
+    const inSteps = between!.get(name)
+    const last = end!.get(name)
+    const counted = count!.get(name)
     // Samples may have been added or expired between the statements.
     if (!inSteps || !last || !counted) return []
     const examined = [...toSamples(first), ...toSamples(inSteps), ...toSamples(last)]
@@ -96,7 +98,8 @@ function toUsage(
   examined: readonly CounterSample[],
   samples: number,
 ): InterfaceCounterDeltas {
-  const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
+  const from = examined[0]!.time
+  const to = examined.at(-1)!.time
   return { ...toKey(series), from, to, samples, totals: sumCounterIncreases(dropMisreadSamples(examined)) }
 }
 

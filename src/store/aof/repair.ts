@@ -25,7 +25,10 @@ import { AOF_DIRECTORY, AOF_MANIFEST, formatAofManifest } from './format.ts'
 const CHUNK_BYTES = 1 << 20
 /** Backups read the files through the group. */
 const FILE_MODE = 0o640
-const [ARRAY_PREFIX, ANNOTATION_PREFIX, BULK_PREFIX, NEWLINE] = [42, 35, 36, 10]
+const ARRAY_PREFIX = 42
+const ANNOTATION_PREFIX = 35
+const BULK_PREFIX = 36
+const NEWLINE = 10
 /** Upper bound for a protocol header line: `$<length>`, `*<count>` or `#TS:<seconds>`. */
 const MAX_HEADER_LINE_BYTES = 64
 
@@ -131,7 +134,8 @@ class AofHoleFilter {
   /** Returns the parts of the chunk to keep. */
   filterChunk(chunk: Buffer): Buffer[] {
     const output: Buffer[] = []
-    let [offset, outputStart] = [0, 0]
+    let offset = 0
+    let outputStart = 0
     while (offset < chunk.length && !this.isUnparsable) {
       if (this.remainingArgBytes > 0) {
         const bytes = Math.min(this.remainingArgBytes, chunk.length - offset)

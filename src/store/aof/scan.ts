@@ -1,7 +1,11 @@
 import { isUtf8 } from 'node:buffer'
 import { readChunks } from './format.ts'
 
-const [ARRAY_PREFIX, BULK_PREFIX, CR, LF, DIGIT_ZERO] = [42, 36, 13, 10, 48]
+const ARRAY_PREFIX = 42
+const BULK_PREFIX = 36
+const CR = 13
+const LF = 10
+const DIGIT_ZERO = 48
 /** Far above what Redis accepts, and low enough that a garbled length cannot exhaust the memory. */
 const MAX_LENGTH = 2 ** 26
 const HEARTBEAT_FIELD = '\r\nmarker-time\r\n$13\r\n'
@@ -36,8 +40,11 @@ export interface IntactPart {
  * offset: beyond it they may stand for lost commands.
  */
 export async function findIntactPart(file: number, trustedOffset: number): Promise<IntactPart> {
-  let [endOffset, bufferOffset, isInTransaction] = [0, 0, false]
-  let [heartbeatMs, pendingHeartbeatMs]: (number | undefined)[] = []
+  let endOffset = 0
+  let bufferOffset = 0
+  let isInTransaction = false
+  let heartbeatMs: number | undefined
+  let pendingHeartbeatMs: number | undefined
   let buffer: Buffer = Buffer.alloc(0)
   for await (const chunk of readChunks(file)) {
     buffer = Buffer.concat([buffer, chunk])

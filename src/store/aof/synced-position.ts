@@ -30,7 +30,8 @@ const MAX_EARLIER_GROUPS = 40
 const END_BYTES = 4096
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = constants
 
-const [syncFile, writeAt] = [promisify(fdatasync), promisify(write)]
+const syncFile = promisify(fdatasync)
+const writeAt = promisify(write)
 
 /** Increments that Redis no longer appends to, with the sums of their counts and checksums. */
 const groupSchema = z.object({ first: z.int(), last: z.int(), bytes: z.int(), checksum: z.int() })

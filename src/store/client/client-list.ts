@@ -55,7 +55,9 @@ function parseClient(line: string): RedisClientInfo {
     const at = line.indexOf(` ${name}=`)
     return at < 0 ? '' : line.slice(at + name.length + 2, line.indexOf(' ', at + 1))
   }
-  const [address, localAddress, flags] = [readField('addr'), readField('laddr'), readField('flags')]
+  const address = readField('addr')
+  const localAddress = readField('laddr')
+  const flags = readField('flags')
   return {
     id: readField('id'),
     ip: stripBrackets(address.slice(0, address.lastIndexOf(':'))),

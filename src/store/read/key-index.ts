@@ -20,7 +20,8 @@ const VERIFY_ATTEMPTS = 3
 /** Following the log is abandoned once it costs more than reindexing, and at least this many changes. */
 const MIN_BACKLOG_CHANGES = 100_000
 /** Background work runs for this long, and then pauses four times as long. */
-const [WORK_SLICE_MS, IDLE_TO_WORK_RATIO] = [100, 4]
+const WORK_SLICE_MS = 100
+const IDLE_TO_WORK_RATIO = 4
 /** Leaves the thread to the lookup that found the index missing. */
 const HURRY_DELAY_MS = 3000
 /** The background work follows the log in batches of this long, and looks as often for a load's end. */
@@ -91,7 +92,8 @@ export class KeyIndex implements IndexSource {
     handle: StoreHandle,
     { table: name, hostnames, lookup }: IndexRequest,
   ): Promise<IndexSelection> {
-    const [table, entries] = [indexedTables.find((one) => one.name === name)!, this.entries.get(name)!]
+    const table = indexedTables.find((one) => one.name === name)!
+    const entries = this.entries.get(name)!
     const results = new Map<string, NonNullable<ReturnType<IndexSelection['get']>>>()
     await this.catchUp(handle)
     let allowedRows = lookup ? MAX_ROWS_INDEXED_PER_LOOKUP : Infinity
@@ -162,7 +164,8 @@ export class KeyIndex implements IndexSource {
     const entries = this.entries.get(table.name)!
     const existing = entries.get(hostname)
     if (existing) return existing.built
-    const [index, changedKeys] = [new TableIndex(table, rows), new Set<string>()]
+    const index = new TableIndex(table, rows)
+    const changedKeys = new Set<string>()
     if (this.parser?.table !== table) this.parser = { table, ...createCachingParser(table) }
     const { parser } = this
     const scan = async () => {

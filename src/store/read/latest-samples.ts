@@ -94,7 +94,8 @@ export class LatestSampleReader<Kind extends SampleKind> {
   ): Promise<Sample<Kind> | undefined> {
     if (stored === null) return undefined
     const space = stored.indexOf(' ')
-    const [time, text] = [Number(stored.slice(0, space)), stored.slice(space + 1)]
+    const time = Number(stored.slice(0, space))
+    const text = stored.slice(space + 1)
     if (time === known?.time) return { time, data: known.data }
     if (this.kind !== 'interfaces') {
       const data = parseSampleDocument(this.kind as DocumentKind, text)

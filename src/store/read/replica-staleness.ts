@@ -48,7 +48,8 @@ export function buildLossWarnings(
 function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): QueryWarning[] {
   const asOf = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
   if (!gap) return [asOf]
-  const [from, until] = [formatIsoSeconds(gap.from), formatIsoSeconds(gap.until)]
+  const from = formatIsoSeconds(gap.from)
+  const until = formatIsoSeconds(gap.until)
   return [asOf, queryWarnings.create('past-unknown', { from, until, why: gap.why })]
 }
 

@@ -13,7 +13,8 @@ type RowParser = (json: string) => Row | undefined
  * those of the link table differ in their MAC addresses.
  */
 export function createRowParsers(): (table: string) => RowParser {
-  const [parseRoute, parseSmallRow] = [createRouteParser(), memoizeText(parseRow)]
+  const parseRoute = createRouteParser()
+  const parseSmallRow = memoizeText(parseRow)
   return (table) => {
     if (table === routeTable.name) return parseRoute
     return table === linkTable.name || findTable(table)?.isLarge ? parseRow : parseSmallRow

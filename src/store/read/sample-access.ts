@@ -74,7 +74,8 @@ async function readInterfacesAt(
       ({ lines }) => lines.length,
     )
     for (const { host, time: timeText, lines } of entries) {
-      const [time, kept] = [Number(timeText), byHost.get(host)]
+      const time = Number(timeText)
+      const kept = byHost.get(host)
       if (leadMs > 0 && time < at - 2 * LOOKBACK_MS) continue
       const last = kept?.at(-1)
       if (last && Math.abs(time - last.time) < MAX_PART_DELAY_MS) last.lines += `\n${lines}`

@@ -40,7 +40,8 @@ export function createCachingParser(table: IndexedTable): EntryParser {
 
 function parseKey(table: IndexedTable, key: string): RegularKey | undefined {
   const { keys, index } = table
-  const [parts, position] = [key.split(' '), keys.indexOf(index.field)]
+  const parts = key.split(' ')
+  const position = keys.indexOf(index.field)
   const kind = parts.length === keys.length && parts[position] ? index.classify(parts[position]) : undefined
   if (kind === undefined) return undefined
   // Each key text must stand for one value only: 10 but not "10", null but not "".

@@ -65,7 +65,8 @@ export async function readCoverage(
 
 function countMatches(coverage: RuleCoverage, scope: ScopeMatcher, host: HostMeasurements): void {
   if (!scope.matchesHost(host.hostname)) return
-  const [rule, event] = [coverage.rule, coverage.event!]
+  const rule = coverage.rule
+  const event = coverage.event!
   coverage.reportingHosts.add(host.hostname)
   for (const object of host.objects) {
     if (!(event.metric in object.values)) continue

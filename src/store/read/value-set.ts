@@ -2,9 +2,11 @@ import { randomInt } from 'node:crypto'
 
 /** Group numbers are below this. */
 const MAX_GROUPS = 0xffff
-const [MAX_LOAD, GROWTH] = [0.8, 1.25]
+const MAX_LOAD = 0.8
+const GROWTH = 1.25
 /** Random, so that an agent cannot choose values that collide. */
-const [HOME_SEED, TAG_SEED] = [randomInt(2 ** 32), randomInt(2 ** 32)]
+const HOME_SEED = randomInt(2 ** 32)
+const TAG_SEED = randomInt(2 ** 32)
 
 /** A 48-bit hash of a value: `home` selects the slot, and the upper half of `tag` holds the other bits. */
 export interface ValueHash {
@@ -13,7 +15,8 @@ export interface ValueHash {
 }
 
 export function hashValue(value: string): ValueHash {
-  let [home, tag] = [HOME_SEED, TAG_SEED]
+  let home = HOME_SEED
+  let tag = TAG_SEED
   for (let i = 0; i < value.length; i++) {
     home = Math.imul(home ^ value.charCodeAt(i), 0x9e3779b1)
     home ^= home >>> 15

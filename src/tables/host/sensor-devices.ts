@@ -17,7 +17,8 @@ export function classifySensorDevice(driver: string): SensorDevice {
 }
 
 /** Beyond this range lie -128, -273.15, 255 and 65261.85: the extremes of a register, not temperatures. */
-const [MIN_CELSIUS, MAX_CELSIUS] = [-100, 250]
+const MIN_CELSIUS = -100
+const MAX_CELSIUS = 250
 
 /** An external sensor reads 127 C or a fraction more if it is not connected. */
 export function isRealTemperature(celsius: number, device: SensorDevice): boolean {

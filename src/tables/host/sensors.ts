@@ -53,7 +53,8 @@ const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
 /** Reports state changes, e.g. `SENSORS: leaf01 fan fan1: state changed from ok to absent`. */
 function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const [kind, name] = [formatFieldForEvent(row, 'type'), formatFieldForEvent(row, 'name')]
+  const kind = formatFieldForEvent(row, 'type')
+  const name = formatFieldForEvent(row, 'name')
   const previous = formatFieldForEvent(change.before, 'state')
   const type =
     kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]

@@ -47,7 +47,8 @@ function toEvent(change: TableChange): EventDraft | undefined {
   const bridge = formatFieldForEvent(change.after, 'bridge')
   if (bridge === undefined) return undefined
   const event = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
-  const [root, rootPort] = [getFieldChange(change, 'rootId'), getFieldChange(change, 'rootPort')]
+  const root = getFieldChange(change, 'rootId')
+  const rootPort = getFieldChange(change, 'rootPort')
   if (root) {
     const port = formatFieldForEvent(change.after, 'rootPort')
     const isRoot = formatFieldForEvent(change.after, 'bridgeId') === root.to

@@ -42,7 +42,8 @@ const formatEndpoints = (row: Row) =>
 function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
   const name = formatFieldForEvent(after, 'interface')
   if (!before || !after || name === undefined) return undefined
-  const [from, to] = [formatEndpoints(before), formatEndpoints(after)]
+  const from = formatEndpoints(before)
+  const to = formatEndpoints(after)
   const event = createEventBuilder('Tunnel', `TUNNEL: ${truncatePrintable(hostname)} ${name}`, name)
   return from === to ? undefined : event('INFO', `endpoints are now ${to}; they were ${from}`)
 }

@@ -81,10 +81,8 @@ function toEvent(change: TableChange): EventDraft | undefined {
   const peer = formatFieldForEvent(row, 'peer')
   const previous = formatFieldForEvent(change.before, 'state')
   if (!row || peer === undefined || previous === undefined) return undefined
-  const [vrf, interfaceName] = [
-    formatFieldForEvent(row, 'vrf') ?? 'default',
-    formatFieldForEvent(row, 'interface'),
-  ]
+  const vrf = formatFieldForEvent(row, 'vrf') ?? 'default'
+  const interfaceName = formatFieldForEvent(row, 'interface')
   const about = `${interfaceName === undefined ? '' : `${interfaceName} `}${peer}`
   const prefix = `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`
   const event = createEventBuilder('BFD', prefix, `${vrf} ${about}`)

@@ -66,7 +66,8 @@ function getList(row: Row | undefined, field: string): string[] {
 function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
   const vni = formatFieldForEvent(after ?? before, 'vni')
   if (vni === undefined) return undefined
-  const [previous, current] = [getList(before, 'duplicates'), getList(after, 'duplicates')]
+  const previous = getList(before, 'duplicates')
+  const current = getList(after, 'duplicates')
   const event = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
   const found = subtractList(current, previous)
   if (found.length > 0)

@@ -96,7 +96,8 @@ function toEvent({ hostname, before, after }: TableChange): EventDraft | undefin
       true,
     )
   if (after.passive === true) return before.passive === true ? undefined : event('INFO', 'is passive', true)
-  const [lost, gained] = [subtractAdjacencies(before, after), subtractAdjacencies(after, before)]
+  const lost = subtractAdjacencies(before, after)
+  const gained = subtractAdjacencies(after, before)
   const isRenumbered = after.type === 'Point-to-point' && gained.length > 0
   if (lost.length > 0 && !isRenumbered) {
     const down = after.state === 'Down' ? ': the interface is down' : ''

@@ -39,7 +39,8 @@ function toEvent({ hostname, before, after }: TableChange): EventDraft | undefin
   if (protocol === undefined || daemon === undefined || !before) return undefined
   const event = createEventBuilder('RIP', `${protocol}: ${truncatePrintable(hostname)}`, daemon)
   if (!after) return event('INFO', `is gone: ${daemon} stopped, or was removed from the configuration`)
-  const [previous, current] = [toListItems(before.neighbors), toListItems(after.neighbors)]
+  const previous = toListItems(before.neighbors)
+  const current = toListItems(after.neighbors)
   const changes = Object.entries({
     'neighbor lost': subtractList(previous, current),
     'new neighbor': subtractList(current, previous),

@@ -50,7 +50,8 @@ export const isStandbyVrrpLink = (link: Row | undefined): boolean =>
 /** A failover is what VRRP is for, so it is INFO. */
 function toEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const [name, vrid] = [formatFieldForEvent(row, 'interface'), formatFieldForEvent(row, 'vrid')]
+  const name = formatFieldForEvent(row, 'interface')
+  const vrid = formatFieldForEvent(row, 'vrid')
   const previous = formatFieldForEvent(change.before, 'state')
   if (name === undefined || vrid === undefined || previous === undefined) return undefined
   const about = `${name} VRID ${vrid}${row?.family === 'ipv6' ? ' (IPv6)' : ''}`

@@ -1,4 +1,7 @@
-const [RED, YELLOW, BOLD, RESET] = ['\x1b[31m', '\x1b[33m', '\x1b[1m', '\x1b[0m']
+const RED = '\x1b[31m'
+const YELLOW = '\x1b[33m'
+const BOLD = '\x1b[1m'
+const RESET = '\x1b[0m'
 
 /** Matches one of the words as a whole cell, or before a reason, as in `failed (Interface down)`. */
 const buildCellPattern = (words: readonly string[]) =>

@@ -5,7 +5,8 @@
 export function toNaturalSortKey(text: string): string {
   // Each number is encoded as "0", its digit count, then its digits, so that longer numbers sort later. The
   // loop is hand-written because `replace` with a callback took 10% of the time to render 100,000 routes.
-  let [key, copiedLength] = ['', 0]
+  let key = ''
+  let copiedLength = 0
   for (let index = startsWithMac(text) ? MAC_LENGTH : 0; index < text.length; index++) {
     if (!isDigit(text, index)) continue
     const start = index

@@ -13,7 +13,8 @@ export function parseEndpoint(text: string): { readonly host: string; readonly p
   if (/^[\da-f]*:[\da-f]*:[\da-f:.]*(%[\w.-]+)?$/i.test(text)) return { host: text }
   const [, bracketed, plain, digits] =
     /^(?:\[([^\s/\]]+)\]|([^\s:/@,;[\]]+))(?::(\d{1,5}))?$/.exec(text) ?? []
-  const [host, port] = [bracketed ?? plain, Number(digits)]
+  const host = bracketed ?? plain
+  const port = Number(digits)
   if (host === undefined || port < 1 || port > 65535) return undefined
   return digits === undefined ? { host } : { host, port }
 }

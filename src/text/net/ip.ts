@@ -85,7 +85,8 @@ export function containsSubnet(outer: IpPrefix, inner: IpPrefix): boolean {
 
 /** Like `containsSubnet`, for text. False if either is malformed. */
 export function isInSubnet(subnet: string, ip: string): boolean {
-  const [outer, inner] = [parsePrefix(subnet), parsePrefix(ip)]
+  const outer = parsePrefix(subnet)
+  const inner = parsePrefix(ip)
   return outer !== undefined && inner !== undefined && containsSubnet(outer, inner)
 }
 
@@ -109,7 +110,8 @@ function toNetworkBits(prefix: IpPrefix): bigint {
 
 /** The checks parse an address per link and test, so these take valid text and allocate little. */
 function parseIpv4Bits(address: string): number {
-  let [bits, byte] = [0, 0]
+  let bits = 0
+  let byte = 0
   for (let i = 0; i < address.length; i++)
     if (address[i] === '.') [bits, byte] = [256 * (bits + byte), 0]
     else byte = 10 * byte + address.charCodeAt(i) - 48
@@ -117,7 +119,8 @@ function parseIpv4Bits(address: string): number {
 }
 
 function parseIpv6Bits(address: string): bigint {
-  let [hex, gap] = ['', 0]
+  let hex = ''
+  let gap = 0
   for (let start = 0, end = 0; start < address.length; start = end + 1) {
     end = address.indexOf(':', start)
     if (end < 0) end = address.length

@@ -20,7 +20,8 @@ export function stripDomain(hostname: string): string {
 
 /** True if the names are equal, or one is the other plus a domain. Two different full names are two hosts. */
 export function mayBeSameHost(first: string, second: string): boolean {
-  const [a, b] = [normalizeHostname(first), normalizeHostname(second)]
+  const a = normalizeHostname(first)
+  const b = normalizeHostname(second)
   return a === b || listShorterNames(a).includes(b) || listShorterNames(b).includes(a)
 }
 
@@ -117,6 +118,7 @@ export function splitPortName(name: string): { readonly kind: string; readonly n
 /** True if the names differ only in case, or one abbreviates the other: `Gi0/1`, `GigabitEthernet0/1`. */
 export function isSamePortName(first: string, second: string): boolean {
   if (first.toLowerCase() === second.toLowerCase()) return true
-  const [a, b] = [splitPortName(first), splitPortName(second)]
+  const a = splitPortName(first)
+  const b = splitPortName(second)
   return a.number !== '' && a.number === b.number && (a.kind.startsWith(b.kind) || b.kind.startsWith(a.kind))
 }

@@ -9,7 +9,8 @@ export const CSV_DELIMITERS = [',', ';', '\t', '|']
 export function splitCsvRows(text: string, delimiter: string): CsvRow[] {
   const cellPattern = new RegExp(` *(?:"((?:[^"]|"")*)" *|([^${delimiter}\\n]*))([${delimiter}]|\\n|$)`, 'y')
   const rows: CsvRow[] = []
-  let [line, start] = [1, 1]
+  let line = 1
+  let start = 1
   let cells: string[] = []
   const source = `${text.replace(/^ *#.*/gm, '')}\n`
   while (cellPattern.lastIndex < source.length) {

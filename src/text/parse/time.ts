@@ -191,7 +191,8 @@ export function formatIsoMillis(ms: number): string {
   if (ms - msIntoDay !== cachedDay.begin)
     Object.assign(cachedDay, { begin: ms - msIntoDay, text: new Date(ms).toISOString().split('T')[0] })
   fragments ??= buildTimeFragments()
-  const [minute, second] = [Math.floor(msIntoDay / 60_000), Math.floor(msIntoDay / 1000) % 60]
+  const minute = Math.floor(msIntoDay / 60_000)
+  const second = Math.floor(msIntoDay / 1000) % 60
   const { minutes, seconds } = fragments
   return cachedDay.text + minutes[minute] + seconds[second] + fragments.ms[Math.floor(msIntoDay) % 1000]
 }

@@ -25,7 +25,8 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   const run = (line: string) => expectSuccess(netq(line))
   const createToken = async (scope: string) =>
     (await run(`config ts add api-token bot-${scope} scope ${scope}`)).trim()
-  const [acknowledger, acceptor] = [await createToken('acknowledge'), await createToken('accept')]
+  const acknowledger = await createToken('acknowledge')
+  const acceptor = await createToken('accept')
   await until(
     'all routes are stored',
     async () => JSON.parse(await run('show ip routes json')).route.length === network.rows('route').length,
@@ -41,7 +42,8 @@ test('a replica closes alerts by command and by token, and its checks pass', {
     await until(`an alert about ${text} fires`, async () => (await find()) !== undefined)
     return find()
   }
-  const [route, mtu] = [await findAlert('10.0.0.5'), await findAlert('MTU')]
+  const route = await findAlert('10.0.0.5')
+  const mtu = await findAlert('MTU')
   // These servers keep no history.
   await expect.poll(() => run('show outages')).toMatch(/ongoing .*10\.0\.0\.5/)
 

@@ -52,7 +52,8 @@ test('follows a fault and its repair through netqd, and clears nothing while net
   startNode(cluster, 'spine01', 'leaf01')
   const connections = new NotifierRedisConnections(server.paths)
   onTestFinished(() => connections.close())
-  const [{ paths }, log] = [server, createLog('notifier', 'error')]
+  const { paths } = server
+  const log = createLog('notifier', 'error')
   const watcher = new StoreWatcher({ paths, secrets: () => requireServiceSecrets(paths) }, log)
   onTestFinished(() => watcher.close())
   const source = createCheckSource(paths, log, () => connections.connectForAlerts(), watcher)

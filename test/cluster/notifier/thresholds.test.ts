@@ -11,7 +11,8 @@ test('a threshold notifies only its channel, once when it fires and once when it
   timeout: 180_000,
 }, async () => {
   const cluster = new TestCluster()
-  const [chosen, other] = [new WebhookReceiver(), new WebhookReceiver()]
+  const chosen = new WebhookReceiver()
+  const other = new WebhookReceiver()
   let report = (_state: string) => {}
   const node = createLabAgent({
     host: 'leaf01',

@@ -80,7 +80,8 @@ test('a returning old master accepts no writes, even from a client that connects
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.getServer(a).kill()
   await rig.waitForPromotion(b, c)
-  let [taken, over] = [0, false]
+  let taken = 0
+  let over = false
   const refusals = new Set<string>()
   const writer = (async () => {
     while (!over) {

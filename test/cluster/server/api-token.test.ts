@@ -213,7 +213,8 @@ it('every query returns the same result over REST as from the CLI', async () => 
       // Neither InfluxDB nor netq-history runs here.
       const needsInflux = /^(interface-(stats|rates)|(resource|dom)-series)$/.test(question)
       if (requiresHistory({ question, args: {} }) || needsInflux) {
-        const [output, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
+        const output = JSON.parse(typed.out)
+        const { code, detail } = JSON.parse(body)
         return status === 503 && output.code === code && output.sentence === detail
       }
       if (status !== 200) throw new Error(body)

@@ -12,7 +12,8 @@ import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']
 /** Each leaf learns one prefix from a router that has no agent. */
-const [LOST_PREFIX, LEAF02_PREFIX] = ['198.51.100.0/24', '203.0.113.0/24']
+const LOST_PREFIX = '198.51.100.0/24'
+const LEAF02_PREFIX = '203.0.113.0/24'
 const LEAVES = [
   { leaf: 'leaf01', port: 'swp1', loopback: '10.0.0.11', external: LOST_PREFIX },
   { leaf: 'leaf02', port: 'swp2', loopback: '10.0.0.12', external: LEAF02_PREFIX },

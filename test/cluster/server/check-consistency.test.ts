@@ -114,7 +114,8 @@ test('all three servers return the same check results before, during and after a
   const lost = cluster.servers.find(({ address }) => address === master)!
   const others = NAMES.filter((name) => name !== lost.name)
   // Kill the master while every server is running the checks.
-  const [dying, inFlight] = [runChecks(lost.name), others.map(runChecks)]
+  const dying = runChecks(lost.name)
+  const inFlight = others.map(runChecks)
   await lost.kill()
   const responses = await Promise.all(inFlight)
   await until('another server is the master', async () => {

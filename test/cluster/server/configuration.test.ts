@@ -61,11 +61,9 @@ it('applies all of a file through a replica, or nothing', async () => {
 
 it('writes through REST only with the new scope, and audits it without secrets', async () => {
   const addToken = async (words) => (await netq('ts01', `add api-token ${words}`)).out.trim()
-  const [token, reader, operator] = [
-    await addToken('ci scope configure'),
-    await addToken('r'),
-    await addToken('o scope change,silence'),
-  ]
+  const token = await addToken('ci scope configure')
+  const reader = await addToken('r')
+  const operator = await addToken('o scope change,silence')
   const send = (method, path, body?, bearer = token) =>
     fetchRest(cluster.addresses[0], `/api/v1/configuration${path}`, { method, token: bearer, body })
   await until('netqd serves', async () => (await send('GET', '')).status === 200)

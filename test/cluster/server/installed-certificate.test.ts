@@ -42,7 +42,8 @@ test('an operator installs, renews and deletes a certificate without a restart',
   expect(await show()).toMatchObject({ status: 'generated', names: expect.arrayContaining([server.address]) })
   await waitUntilTrusted(server.paths.identityCertificate, server.address)
 
-  const [first, second] = [ca.issue('DNS:one.example.net'), ca.issue('DNS:two.example.net')]
+  const first = ca.issue('DNS:one.example.net')
+  const second = ca.issue('DNS:two.example.net')
   expect(await ts('add', 'certificate', first.certificatePath, 'key', second.keyPath)).toMatchObject({
     status: 1,
     err: 'Cannot install the certificate: the key does not match the certificate. Nothing was changed.\n',

@@ -123,7 +123,8 @@ test('harden leaves the store open for an older agent, and closes it without los
 test('a new node gets its login by token or approval, and queries with its read key', async () => {
   token = /^enrol_\S+$/m.exec(await succeed('add enrollment-token rack7'))![0]
   replaceFile(resolvePaths(getRoot('leaf01')).agentToken, token)
-  const [withToken, unnamed] = [startNode('leaf01'), startNode('cumulus')]
+  const withToken = startNode('leaf01')
+  const unnamed = startNode('cumulus')
   await Promise.all([withToken.is('connected'), unnamed.is('refused')])
   expect(unnamed.status()).toMatchObject({
     asks: true,
@@ -139,7 +140,8 @@ test('a new node gets its login by token or approval, and queries with its read 
 
 test('a rotation replaces the login and the read key', async () => {
   const paths = resolvePaths(getRoot('leaf01'))
-  const [oldSecret, oldHeaders] = [readSecret(paths), readNodeCredentials(paths).headers]
+  const oldSecret = readSecret(paths)
+  const oldHeaders = readNodeCredentials(paths).headers
   expect(await findAgentLogins('leaf01', oldSecret)).toHaveLength(3)
   const nextSecret = writeNewAgentSecret(paths.agentNextSecret)
   startNode('leaf01')
@@ -219,7 +221,9 @@ test('a replaced server can neither read nor write, with its whole disk and an o
   replaceFile(former.paths.agentToken, token)
   const ownAgent = startNode('ts03', former.paths.root)
   await ownAgent.is('connected')
-  const [keys, secrets, ownSecret] = [getKeys(), readSecrets(former.paths)!, readSecret(former.paths)]
+  const keys = getKeys()
+  const secrets = readSecrets(former.paths)!
+  const ownSecret = readSecret(former.paths)
   await expect.poll(() => callAsAdmin(former, 'redis', 'HVALS', keys.serverAgents)).toHaveLength(1)
   await expect.poll(() => ts('backup', 'ts03')).toMatchObject({ status: 0 })
   // What the backup holds, in case it is compressed.

@@ -186,7 +186,8 @@ test('a new agent falls back to clear text while TLS is unavailable, and an agen
     )
   await listen(0)
   // The first agent has a server list but no pins, as after an upgrade from an older package.
-  const [fresh, old] = [startAgent('unknowing'), startAgent('knowing')]
+  const fresh = startAgent('unknowing')
+  const old = startAgent('knowing')
   try {
     const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
     expect(secure).toBe(false)

@@ -44,7 +44,8 @@ async function expectOff(...names: readonly string[]): Promise<void> {
 describe('turning HA off', () => {
   // test/unit/server/control/interruptions.test.ts interrupts every other step.
   test('completes with a frozen Sentinel, when cts-auth on the master is killed midway', async () => {
-    const [one, two] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
+    const one = cluster.getServer('ts01')
+    const two = cluster.getServer('ts02')
     await signal(two, 'sentinel', 'SIGSTOP')
     const result = interruptChange(one, /commit: /, one, () => turnOff('ts03'))
     expect(await result).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
@@ -202,7 +203,8 @@ describe('turning HA off', () => {
 })
 
 test('the members evict a replaced server whose cts-auth is down, so that it never becomes the master', async () => {
-  const [one, three] = [cluster.getServer('ts01'), cluster.getServer('ts03')]
+  const one = cluster.getServer('ts01')
+  const three = cluster.getServer('ts03')
   const fourth = await cluster.newServer('ts04')
   await three.services.kill('cts-auth')
   const order = [a, b, fourth.address]

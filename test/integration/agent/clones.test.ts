@@ -151,7 +151,9 @@ async function startReporting(machine: string, host: string) {
 }
 
 test('moves a renamed host with its rows, labels, baseline and probes in one step', async () => {
-  const [keys, reader, notifier] = [getKeys(), await store.reader(), await store.notifier()]
+  const keys = getKeys()
+  const reader = await store.reader()
+  const notifier = await store.notifier()
   const first = await startReporting('one', 'old-1')
   const expectOf = (host: string) =>
     new Map<DestinationKey, Expectation>([
@@ -216,7 +218,8 @@ test('a grant that comes too late, as after a failover, keeps what the new name 
   await first.stop()
   const renamed = startAgent('one', 'late', 'swp2', first.paths)
   await expect.poll(() => readRequest('early'), FAST_POLL).toMatch(/^late /)
-  const [request, since] = [(await readRequest('early'))!, Date.now() - 20_000]
+  const request = (await readRequest('early'))!
+  const since = Date.now() - 20_000
   const expire = () =>
     store.admin.hset(getKeys().renames, 'early', request.replace(/ \d+ \d+/, ` ${since} ${Date.now()}`))
   await store.admin.hset(getKeys().agent('early'), 'seen', since)

@@ -82,7 +82,8 @@ async function restore(backup: Store, id: string): Promise<void> {
 }
 
 test('a history that starts late has every later baseline, also after compaction, backfill and retention', async () => {
-  const [early, late] = [createHistory(), createHistory()]
+  const early = createHistory()
+  const late = createHistory()
   const beforeLearning = await early.catchUp()
   const first = await edit({ a: '{"v":1}', b: '{"v":"é"}' })
   const second = await edit(createLargeRows())

@@ -51,7 +51,8 @@ async function registerAgent(host: string) {
 }
 
 test('an agent whose entries exceed the Redis output buffer does not stop the history of other hosts', async () => {
-  const [noisy, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
+  const noisy = await registerAgent('leaf01')
+  const other = await registerAgent('leaf02')
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":1500}')
   const consumer = new ChangeLogConsumer(connection, db, log)
   await consumer.step()

@@ -160,7 +160,8 @@ test('a loss is one event, which is notified as it is and opens no alert', async
     () => [],
   )
   const observe = async () => {
-    const [agents, health] = [await reader.agents(), await reader.health()]
+    const agents = await reader.agents()
+    const health = await reader.health()
     const rows = observer.findChanges(
       { agents, health, asking: [], view: { self: '', formed: false, servers: [] }, now: Date.now() },
       {},

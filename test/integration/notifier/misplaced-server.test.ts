@@ -24,7 +24,8 @@ test('a clone that reaches the members drops its unsent alarm, and resolves it o
   const fakeCtsAuth = createServer((_, response) => response.end(JSON.stringify(view)))
   mkdirSync(dirname(paths.ctsAuthSocket), { recursive: true })
   await once(fakeCtsAuth.listen(paths.ctsAuthSocket), 'listening')
-  let [polls, attempts] = [0, 0]
+  let polls = 0
+  let attempts = 0
   const notifier = new Notifier({
     paths,
     log: { debug() {}, info() {}, warning() {}, error() {} },

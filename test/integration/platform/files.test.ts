@@ -109,7 +109,8 @@ describe('replaceFile', () => {
   })
 
   it('does not follow a planted symlink', () => {
-    const [path, victim] = [join(directory, 'file'), join(directory, 'victim')]
+    const path = join(directory, 'file')
+    const victim = join(directory, 'victim')
     writeFileSync(victim, 'mine')
     symlinkSync(victim, path)
     replaceFile(path, 'text')
@@ -141,7 +142,8 @@ describe('replaceFile', () => {
 
 describe('openUntrustedFile', () => {
   it('rejects FIFOs and symlinks', () => {
-    const [trusted, untrusted] = [join(directory, 'trusted'), join(directory, 'untrusted')]
+    const trusted = join(directory, 'trusted')
+    const untrusted = join(directory, 'untrusted')
     for (const path of [trusted, untrusted]) mkdirSync(path)
     writeFileSync(join(trusted, 'secret'), 'secret')
     writeFileSync(join(untrusted, 'file'), 'text')

@@ -16,7 +16,8 @@ import { until } from '../../support/until.ts'
 
 // One real Redis. The tests run the steps of the pollers and the assigner, and set the master's heartbeat.
 
-const [A, B] = ['192.0.2.5', '192.0.2.6']
+const A = '192.0.2.5'
+const B = '192.0.2.6'
 const log = { debug() {}, info() {}, warning() {}, error() {} }
 let store: Awaited<ReturnType<typeof startStore>>
 let handle: StoreHandle
@@ -128,7 +129,8 @@ test('a poller logs in when the store requires it', async () => {
 })
 
 test('a move logs each change once, and the former poller can write no more', async () => {
-  const [first, second] = [createPoller(A), createPoller(B)]
+  const first = createPoller(A)
+  const second = createPoller(B)
   await handTo(first, A)
   const old = (await readAssignments(handle)).get('sw1')
   await handTo(second, B)
@@ -153,7 +155,8 @@ test('a move logs each change once, and the former poller can write no more', as
 })
 
 test('a trap that reaches another server has the device polled', async () => {
-  const [owner, other] = [createPoller(A), createPoller(B)]
+  const owner = createPoller(A)
+  const other = createPoller(B)
   await handTo(owner, A)
   other.trigger('sw1')
   await other.step()
@@ -248,7 +251,8 @@ test.each([
   'a device that is silent at $silentAt is $states',
   { timeout: 60_000 },
   async ({ silentAt, poller, states }) => {
-    const [first, second] = [createPoller(A), createPoller(B)]
+    const first = createPoller(A)
+    const second = createPoller(B)
     await handTo(first, A)
     cutOff = silentAt
     first.trigger('sw1')

@@ -12,7 +12,9 @@ import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
 
 const UPTIME = '1.3.6.1.2.1.1.3.0'
-const [A, B, C] = ['1.3.6.1.4.1.9.1', '1.3.6.1.4.1.9.2', '1.3.6.1.4.1.9.10']
+const A = '1.3.6.1.4.1.9.1'
+const B = '1.3.6.1.4.1.9.2'
+const C = '1.3.6.1.4.1.9.10'
 const INDEXES = Array.from({ length: 100 }, (_, i) => i + 1)
 const COLUMN_A = new Map(INDEXES.map((i) => [`${i}`, i]))
 const RECORDS: FakeVarbind[] = [
@@ -243,7 +245,8 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     const walk = (until: AbortSignal) => client.walk([A], until).catch((error) => error)
     const first = walk(controller.signal)
     expect(await client.get([UPTIME], signal)).toEqual([7])
-    const [second, waiting] = [walk(signal), walk(controller.signal)]
+    const second = walk(signal)
+    const waiting = walk(controller.signal)
     controller.abort('too late')
     expect(await Promise.all([first, waiting])).toEqual(['too late', 'too late'])
     client.close()

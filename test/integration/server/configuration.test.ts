@@ -36,7 +36,8 @@ const KEEP = `'${toReference('UNSET')}'`
 
 async function plan(request, isAdministrator = true) {
   const by = isAdministrator ? 'root' : 'token ci on 10.0.0.5'
-  const [stored, hosts] = [await readStoredConfiguration(handle), await readAgentHosts(handle)]
+  const stored = await readStoredConfiguration(handle)
+  const hosts = await readAgentHosts(handle)
   const inputs = { stored, agentHosts: [...hosts], by, now: Date.now(), isAdministrator }
   return planConfiguration({ file: 'f.yml', ...request }, inputs)
 }

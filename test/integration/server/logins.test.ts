@@ -200,7 +200,8 @@ test('a restore does not revoke an agent that was accepted again', async () => {
 })
 
 test('a host is renamed although its agent rotates its secret at the same time', async () => {
-  const [secret, nextSecret] = [toSecret('before'), toSecret('next')]
+  const secret = toSecret('before')
+  const nextSecret = toSecret('next')
   await enroll('before')
   await call('netq_enrolment', 'open')
   onTestFinished(async () => void (await call('netq_enrolment', 'approve')))

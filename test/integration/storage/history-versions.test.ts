@@ -151,7 +151,8 @@ test.each([
 })
 
 test('the WAL of a newer database whose writer crashed is not checkpointed', async () => {
-  const [source, paths] = [createRoot(), createRoot()]
+  const source = createRoot()
+  const paths = createRoot()
   installHistory(source.history, 2)
   const writer = new DatabaseSync(source.history)
   writer.exec('pragma user_version = 3')

@@ -7,7 +7,8 @@ import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
 export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']
 
-const [table, key] = [fc.constantFrom(...TABLES), fc.constantFrom('a', 'b', 'c')]
+const table = fc.constantFrom(...TABLES)
+const key = fc.constantFrom('a', 'b', 'c')
 /** An undefined value deletes the row. */
 const line = fc.record({ table, key, value: fc.option(fc.nat(99), { nil: undefined }) })
 

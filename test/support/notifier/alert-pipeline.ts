@@ -209,7 +209,8 @@ export class AlertPipeline {
     const state = { agents, asking: [], health: healthy, view: { servers: [] }, now: NOW }
     const observer = new StatusChangeObserver(evaluateLiveness, () => [])
     for (const { table, host, key, row } of observer.findChanges(state, this.observed)) {
-      const [field, id] = [`${table}\t${host}\t${key}`, `${this.now}-${this.log.length + 1}`]
+      const field = `${table}\t${host}\t${key}`
+      const id = `${this.now}-${this.log.length + 1}`
       const text = row ? `P\t${table}\t${key}\t${JSON.stringify(row)}` : `D\t${table}\t${key}`
       this.log.push({ id, host, prev: 0, seq: 0, changed: this.now, text, before: [this.observed[field]] })
       if (row) this.observed[field] = JSON.stringify(row)
@@ -219,7 +220,8 @@ export class AlertPipeline {
   }
 
   private push(next: FakeNetwork, host: string, table: string): void {
-    const [old, rows] = [readTexts(this.network, host, table), readTexts(next, host, table)]
+    const old = readTexts(this.network, host, table)
+    const rows = readTexts(next, host, table)
     for (const key of new Set([...old.keys(), ...rows.keys()])) {
       if (old.get(key) === rows.get(key)) continue
       const text = rows.has(key) ? `P\t${table}\t${key}\t${rows.get(key)}` : `D\t${table}\t${key}`

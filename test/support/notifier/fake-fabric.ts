@@ -81,7 +81,8 @@ export class FakeFabric {
     network.drop('lldp', ({ hostname, row }) => !this.isLinkUp(hostname, String(row.peerHostname)))
     for (const node of NODES) {
       for (const peer of listPeers(node)) {
-        const [port, isUp] = [getPort(node, peer), this.isSessionUp(node, peer)]
+        const port = getPort(node, peer)
+        const isUp = this.isSessionUp(node, peer)
         const adminState = this.has('shut', node, peer) ? 'down' : 'up'
         if (!this.isLinkUp(node, peer)) network.change(node, port, { state: 'down', adminState })
         const state = isUp ? 'established' : this.has('session', node, peer) ? BGP_STATE_SHUT_DOWN : 'failed'

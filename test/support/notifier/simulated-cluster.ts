@@ -30,7 +30,8 @@ export async function simulateCluster(network) {
   const server = await SimulatedServer.start({ recordedAt: NOW, healthy: { reports: toReports(network) } })
   onTestFinished(() => server.stop())
   const { store, alertStore } = server
-  const [pages, corrections] = [[], []]
+  const pages = []
+  const corrections = []
   const save = alertStore.save.bind(alertStore)
   alertStore.save = (previous, next, status) => {
     for (const [id, alert] of next.state.alerts) {

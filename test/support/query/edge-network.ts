@@ -47,7 +47,9 @@ export function createEdgeNetwork({ hasNat = false } = {}): FakeNetwork {
 export function createSites(count = 2): FakeNetwork {
   const network = new FakeNetwork()
   for (let n = 1; n <= count; n++) {
-    const [router, server, id] = [`r${Math.min(n, 3)}`, `h${n}`, `${n >> 8}.${n & 255}`]
+    const router = `r${Math.min(n, 3)}`
+    const server = `h${n}`
+    const id = `${n >> 8}.${n & 255}`
     const toMac = (kind: number) => `02:0${kind}:00:00:0${n >> 8}:${(n & 255).toString(16).padStart(2, '0')}`
     if (n <= 3) network.node(router, n === 3 ? '10.9.0.3' : undefined)
     const port = n > 2 ? `swp${n}` : 'swp1'
@@ -55,7 +57,8 @@ export function createSites(count = 2): FakeNetwork {
     network.address(router, port, `10.${id}.2/30`).neighbor(router, port, `10.${id}.1`, toMac(2))
     network.route(router, n > 2 ? `10.1.${n}.0/24` : '0.0.0.0/0', [`10.${id}.1: ${port}`], STATIC)
     if (n > 2) continue
-    const [lan, nic] = [network.link(router, 'swp2'), network.node(server).link(server, 'eth1')]
+    const lan = network.link(router, 'swp2')
+    const nic = network.node(server).link(server, 'eth1')
     network.address(router, 'swp2', `192.168.${n}.1/24`).address(server, 'eth1', `192.168.${n}.10/24`)
     network.neighbor(router, 'swp2', `192.168.${n}.10`, nic).neighbor(server, 'eth1', `192.168.${n}.1`, lan)
     network.cable(router, 'swp2', server, 'eth1').route(server, '0.0.0.0/0', [`192.168.${n}.1: eth1`], STATIC)

@@ -118,7 +118,8 @@ export class FakeNetwork {
 
   /** Adds two cabled ports that are neighbors by their link-local addresses. */
   routed(hostA: string, portA: string, hostB: string, portB: string, overrides: Partial<Row> = {}): this {
-    const [macA, macB] = [this.link(hostA, portA, overrides), this.link(hostB, portB, overrides)]
+    const macA = this.link(hostA, portA, overrides)
+    const macB = this.link(hostB, portB, overrides)
     this.neighbor(hostA, portA, linkLocal(hostB, portB), macB)
     this.neighbor(hostB, portB, linkLocal(hostA, portA), macA)
     return this.cable(hostA, portA, hostB, portB)

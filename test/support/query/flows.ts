@@ -5,7 +5,8 @@ import { reachabilityCheck } from '../../../src/validation/checks/reachability.t
 import { AlertPipeline } from '../notifier/alert-pipeline.ts'
 import { NOW, show } from './fake-reader.ts'
 
-export const [WEB, DATABASE] = ['10.1.1.101', '10.1.2.101']
+export const WEB = '10.1.1.101'
+export const DATABASE = '10.1.2.101'
 
 export const parseRule = async (rule: string) =>
   (await parseIntentFile('intent.yml', `rules: {db: {${rule}}}`)).rules

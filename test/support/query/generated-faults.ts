@@ -9,7 +9,9 @@ export function pickChange(network: GeneratedNetwork): RowChange[] {
   const { random, hosts, adjacencies } = network
   const version = random.pick(network.versions)
   const ip = version === 4 ? 'ip' : 'ip6'
-  const [host, other, link] = [random.pick(hosts), random.pick(hosts), random.pick(adjacencies)]
+  const host = random.pick(hosts)
+  const other = random.pick(hosts)
+  const link = random.pick(adjacencies)
   const router = link.from
   const pickPrefix = () => {
     const { ips, subnets } = random.pick(hosts)

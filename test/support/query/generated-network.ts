@@ -96,7 +96,8 @@ export class GeneratedNetwork extends FakeNetwork {
   }
 
   override address(hostname: string, name: string, address: string, vrf = 'default'): this {
-    const [own, fields] = [toHostPrefix(address.split('/')[0]!), { vrf, origin: true, protocol: 'kernel' }]
+    const own = toHostPrefix(address.split('/')[0]!)
+    const fields = { vrf, origin: true, protocol: 'kernel' }
     this.put('address', hostname, { address, interface: name, vrf })
     this.route(hostname, own, [name], { ...fields, type: 'local' })
     return own === address ? this : this.route(hostname, toSubnet(address), [name], fields)
@@ -153,7 +154,8 @@ export class GeneratedNetwork extends FakeNetwork {
       return length ? toIps(200, number, side + (length === 31 ? 2 : 1)) : { 4: linkLocal, 6: linkLocal }
     }
     for (const [side, { hostname, name }] of ends.entries()) {
-      const [peer, far] = [ends[1 - side]!, getIps(1 - side)]
+      const peer = ends[1 - side]!
+      const far = getIps(1 - side)
       for (const ip of new Set(this.versions.map((version) => far[version])))
         this.neighbor(hostname, name, ip, peer.mac)
       for (const version of length ? this.versions : [])
@@ -206,7 +208,8 @@ export class GeneratedNetwork extends FakeNetwork {
     hasLldp: boolean,
   ): GeneratedHost {
     const { site, vlan, lengths } = gateway
-    const [hostname, ips] = [`h${site}${vlan}${n}`, toIps(site, vlan, 10 + n)]
+    const hostname = `h${site}${vlan}${n}`
+    const ips = toIps(site, vlan, 10 + n)
     this.node(hostname)
     const port = { master: 'bridge', vlans: [`${vlan}`], pvid: vlan }
     const [near, { name, mac }] = this.connect(
@@ -250,11 +253,13 @@ export class GeneratedNetwork extends FakeNetwork {
   }
 
   private addTenant(edges: readonly string[]): void {
-    const [vlan, name] = [VLANS.routed, `vlan${VLANS.routed}`]
+    const vlan = VLANS.routed
+    const name = `vlan${VLANS.routed}`
     const svi = { type: 'vlan', parent: 'bridge', vlans: [`${vlan}`], vrf: 'red', master: 'red' }
     for (const owner of edges) {
       this.addVni(owner, vlan, [])
-      const [mac, vtep] = [this.link(owner, name, svi), this.getLoopbacks(owner)[4]]
+      const mac = this.link(owner, name, svi)
+      const vtep = this.getLoopbacks(owner)[4]
       const { subnets } = this.hosts.find((host) => host.router === owner && host.vlan === VLANS.tenant)!
       for (const router of edges.filter((other) => other !== owner)) {
         this.addRemoteMac(router, mac, vlan, owner)

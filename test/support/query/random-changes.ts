@@ -162,7 +162,8 @@ export async function compareOnNetwork(
 
   /** Returns the function that undoes the change. */
   const write = (table: string, host: string, old: Row, row: Row | undefined): (() => unknown) => {
-    const [rows, key] = [state.get(table)!, toKey(table, host, old)]
+    const rows = state.get(table)!
+    const key = toKey(table, host, old)
     const before = rows.get(key)?.row
     if (row) rows.set(key, { hostname: host, row, agentTime: NOW - HOUR, serverTime: NOW })
     else rows.delete(key)
@@ -186,7 +187,8 @@ export async function compareOnNetwork(
     }
   }
   const injectFault = (): (() => unknown) => {
-    const [kind, node] = [random.between(0, 19), random.pick(hostnames)]
+    const kind = random.between(0, 19)
+    const node = random.pick(hostnames)
     if (!network.agents.has(node)) return () => {}
     if (hasDepartures && random.next() < 1 / 3) return removeNode(node)
     if (pickChange && (kind === 2 || kind >= 11)) {
@@ -219,7 +221,8 @@ export async function compareOnNetwork(
       return write('ruleset', node, chain, chain)
     }
     const table = kind < 9 ? 'route' : random.pick(changing)
-    const [picked, other] = [pickRow(table), pickRow(table)]
+    const picked = pickRow(table)
+    const other = pickRow(table)
     if (!picked) return () => {}
     const { hostname, row } = picked
     if (random.next() < 0.3) return write(table, hostname, row, undefined)

@@ -12,13 +12,13 @@ export function twoSites(type: TunnelType, isMonitored: boolean, ...changes: rea
   const network = new FakeNetwork()
   if (isMonitored) network.node('isp')
   for (const n of [1, 2]) {
-    const [site, host, far] = [`site${n}`, `h${n}`, 3 - n]
+    const site = `site${n}`
+    const host = `h${n}`
+    const far = 3 - n
     network.node(site).node(host)
-    const [wan, lan, nic] = [
-      network.link(site, 'eth1'),
-      network.link(site, 'eth2'),
-      network.link(host, 'eth1'),
-    ]
+    const wan = network.link(site, 'eth1')
+    const lan = network.link(site, 'eth2')
+    const nic = network.link(host, 'eth1')
     const provider = isMonitored ? network.link('isp', `eth${n}`) : `02:99:00:00:00:0${n}`
     if (isMonitored)
       network
@@ -39,7 +39,8 @@ export function twoSites(type: TunnelType, isMonitored: boolean, ...changes: rea
       .route(site, `10.${far}.0.0/24`, [`10.200.0.${far}: tun0`], { protocol: 'static' })
       .route(host, '0.0.0.0/0', [`10.${n}.0.1: eth1`], { protocol: 'static' })
     const common = { interface: 'tun0', state: 'up' }
-    const [local, remote] = [`192.0.${n}.2`, `192.0.${far}.2`]
+    const local = `192.0.${n}.2`
+    const remote = `192.0.${far}.2`
     const gre = { type, local, remote, inKey: null, outKey: null, ttl: null, underlay: null }
     const peer = {
       ...{ peer: `key${far}`, keyId: `key${n}`, endpoint: remote, endpointPort: 51820, listenPort: 51820 },

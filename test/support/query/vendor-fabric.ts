@@ -56,7 +56,8 @@ export function createVendorFabric(): FakeNetwork {
 const toHostMac = (name: string) => `02:bb:00:00:00:0${name.at(-1)}`
 
 function addUplink(network: FakeNetwork, n: number): void {
-  const [leaf, port] = [`leaf${n}`, n === 3 ? 'xe-0/0/0' : n === 4 ? 'swp51' : 'Ethernet1']
+  const leaf = `leaf${n}`
+  const port = n === 3 ? 'xe-0/0/0' : n === 4 ? 'swp51' : 'Ethernet1'
   const routed = n === 3 ? `${port}.0` : port
   network.link('spine', `Ethernet${n}`, { type: 'eth', macAddress: toRouterMac(0) })
   network.link(leaf, port, { type: 'eth', macAddress: toRouterMac(n) })
@@ -73,7 +74,8 @@ function addUplink(network: FakeNetwork, n: number): void {
 }
 
 function addVendorVtep(network: FakeNetwork, n: number): void {
-  const [leaf, vtepIp] = [`leaf${n}`, toVtep(n)]
+  const leaf = `leaf${n}`
+  const vtepIp = toVtep(n)
   network.link(leaf, 'Loopback1', { type: 'loopback', macAddress: null })
   network.address(leaf, 'Loopback1', `${vtepIp}/32`)
   network.link(leaf, 'Vxlan1', { type: 'vxlan', vtep: vtepIp, macAddress: null, mtu: null })
@@ -118,7 +120,8 @@ function addPair(network: FakeNetwork): void {
   network.address('h1', 'bond0', '10.1.10.11/24').route('h1', '0.0.0.0/0', ['10.1.10.1: bond0'])
   network.cable('leaf1', 'Ethernet9', 'leaf2', 'Ethernet9')
   for (const n of [1, 2]) {
-    const [leaf, bond] = [`leaf${n}`, `Port-Channel${n}0`]
+    const leaf = `leaf${n}`
+    const bond = `Port-Channel${n}0`
     const addBond = (name: string, member: string, switching: Row) => {
       network.link(leaf, name, { type: 'bond', members: [member], active: [member], ...switching })
       network.link(leaf, member, { type: 'eth', master: name })

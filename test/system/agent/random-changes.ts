@@ -34,8 +34,10 @@ export function createRandom(seed: number): (below: number) => number {
 export function generateChanges(below: (below: number) => number, size: number) {
   const pick = <T>(...choices: readonly T[]): T => choices[below(choices.length)]!
   const route = (): string => {
-    const [verb, i] = [pick('add', 'replace', 'replace', 'append', 'prepend', 'del'), pick(1, 2)]
-    const [via, via6] = [`via 10.200.${i}.${2 + below(3)}`, `via 2001:db8:${i}::${2 + below(3)}`]
+    const verb = pick('add', 'replace', 'replace', 'append', 'prepend', 'del')
+    const i = pick(1, 2)
+    const via = `via 10.200.${i}.${2 + below(3)}`
+    const via6 = `via 2001:db8:${i}::${2 + below(3)}`
     const metric = pick('', 'metric 7')
     const prefix = `10.${below(9)}.0.0/16`
     const prefix6 = `2001:db8:f${below(5)}::/48`

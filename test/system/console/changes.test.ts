@@ -34,7 +34,8 @@ it('runs a change through the REST API, and shows its report in the console', as
   const server = consoles.cluster.getServer('ts02')
   const addToken = async (words: string) =>
     (await netq('ts02', `config ts add api-token ${words}`)).out.trim()
-  const [reader, bot] = [await addToken('reader'), await addToken('bot scope change')]
+  const reader = await addToken('reader')
+  const bot = await addToken('bot scope change')
   const send = async (method: string, path: string, request?: object, token = bot) => {
     const options = { method, token, ...(request && { body: JSON.stringify(request) }) }
     const { status, body } = await fetchRest(server.address, `/api/v1/${path}`, options)

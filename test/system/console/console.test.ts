@@ -87,7 +87,8 @@ it('mentions a locked account as a possible cause of a failed login', async () =
 it('asks for a one-time code, and shows the login page on every server once the account is locked', async () => {
   const [, other, issuer] = consoles.cluster.servers as [LabServer, LabServer, LabServer]
   const { paths } = issuer
-  const [usersFile, secret] = [join(paths.root, 'oath'), 'a1'.repeat(20)]
+  const usersFile = join(paths.root, 'oath')
+  const secret = 'a1'.repeat(20)
   // No server has such an account, so only the one that verified the password can know of the lock.
   writeFileSync(usersFile, `HOTP/T30 night-shift - ${secret}\n`)
   onTestFinished(() => installFakePam(PASSWORD, paths))
@@ -294,10 +295,8 @@ it('shows the master through a failover, and marks the status stale when the ser
     LabServer,
   ]
   const { page, errors } = await consoles.openLoggedIn(watched)
-  const [{ page: thirdPage }, { page: failedPage }] = [
-    await consoles.openLoggedIn(third),
-    await consoles.openLoggedIn(master),
-  ]
+  const { page: thirdPage } = await consoles.openLoggedIn(third)
+  const { page: failedPage } = await consoles.openLoggedIn(master)
   const lines = (...entries: (readonly [LabServer, string])[]) =>
     entries.map(([{ address }, body]) => `${address} ${body}`).sort()
   for (const current of [page, thirdPage, failedPage])

@@ -129,7 +129,8 @@ it('shows the cause and the failures of a check on the first screen, and keeps i
   expect(await failures.getByText('Interface down').count()).toBe(2)
   for (const viewport of VIEWPORTS) {
     await page.setViewportSize(viewport)
-    const [above, below] = [(await cause.boundingBox())!, (await failures.boundingBox())!]
+    const above = (await cause.boundingBox())!
+    const below = (await failures.boundingBox())!
     expect(above.y).toBeLessThan(below.y)
     expect(below.y + below.height).toBeLessThan(viewport.height)
   }

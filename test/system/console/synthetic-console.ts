@@ -109,7 +109,8 @@ export class SyntheticConsole {
     if (this.queryDelayMs > 0) await delay(this.queryDelayMs)
     const past = (request.question === 'trace-history' && this.traceHistory) || this.fixture.history
     const at = parseAroundTime(request, NOW) ?? NOW
-    const [suppressions, servers] = [undefined, undefined]
+    const suppressions = undefined
+    const servers = undefined
     const store = (PATH_QUERIES.includes(request.question) && this.traceNetwork) || past.openAt(at, NOW)
     if (SAMPLE_QUERIES.includes(request.question) && request.args.around !== true) {
       const { past: _, ...health } = await store.health()
@@ -306,9 +307,12 @@ const sessionRow = (port: string, localNode: Node, peer: Node, state: string) =>
 export function buildEcmpNetwork(): FakeNetwork {
   const network = new FakeNetwork()
   for (const i of [1, 2]) {
-    const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
+    const leaf = `leaf0${i}`
+    const server = `server0${i}`
+    const subnet = `10.1.${i}`
     network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
-    const [gateway, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
+    const gateway = network.link(leaf, 'swp1')
+    const card = network.link(server, 'eth1', { type: 'eth' })
     network.address(leaf, 'swp1', `${subnet}.1/24`).address(server, 'eth1', `${subnet}.101/24`)
     network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, gateway)
     network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])

@@ -98,9 +98,11 @@ function defineTests() {
   }, async () => {
     // A thorough run takes ten minutes or more.
     const all = Array.from({ length: 2000 }, (_, i) => i)
-    const [exit, host] = [fabric.getNode('exit01'), fabric.getNode('server01')]
+    const exit = fabric.getNode('exit01')
+    const host = fabric.getNode('server01')
     for (const i of sample('checks during churn', all, 4)) {
-      const [loopback, address] = [`10.0.0.${50 + (i % 200)}/32`, `172.16.10.${150 + (i % 100)}`]
+      const loopback = `10.0.0.${50 + (i % 200)}/32`
+      const address = `172.16.10.${150 + (i % 100)}`
       await exit.script(`ip addr add ${loopback} dev lo`)
       await host.script(`ip addr add ${address}/24 dev eth1; ping -c 1 -I ${address} 172.16.10.1`)
       await until(`leaf01 has a route to ${loopback}`, async () => {
@@ -141,7 +143,8 @@ function defineTests() {
     }
     const { cables } = fabric.topology
     expect(await against(cables)).toMatchObject({ status: 0, failed: 0 })
-    const [one, other] = [cables[0]!, cables[1]!]
+    const one = cables[0]!
+    const other = cables[1]!
     const swapped = [[one[0], other[1]], [other[0], one[1]], ...cables.slice(2)] as const
     expect(await against(swapped)).toMatchObject({ status: 1, failed: 4 })
   })

@@ -74,7 +74,8 @@ it('agrees with real packets on random rulesets', { timeout: 1_800_000 }, async 
   const seeds = sample('random rulesets', [...Array(1000).keys()], 80)
   for (const seed of seeds) {
     const random = new Random(seed)
-    const [version, node] = [random.pick([4, 4, 6] as const), random.pick(['router', 'router', 'switch'])]
+    const version = random.pick([4, 4, 6] as const)
+    const node = random.pick(['router', 'router', 'switch'])
     const { client, left, right, server, virtual } = ADDRESSES[version]
     const entry = network.rows('neighbor').find(({ row }) => row.ipAddress === server)!
     const mustResolve = random.next() < 0.3

@@ -79,14 +79,17 @@ function listDifferences({ agent, snmp, error }: Readings): string[] {
           .filter((row) => !IS_ONE_SIDED[name]?.(row))
           .map((row) => [formatRowKey(getLinuxTable(name), row), row]),
       )
-    const [polled, collected] = [byKey(reading.rows), byKey(agent[name])]
+    const polled = byKey(reading.rows)
+    const collected = byKey(agent[name])
     if (polled.size === 0) return [`${name}: no rows`]
     return [...new Set([...polled.keys(), ...collected.keys()])].flatMap((key) => {
-      const [ours, theirs] = [polled.get(key), collected.get(key)]
+      const ours = polled.get(key)
+      const theirs = collected.get(key)
       if (!ours || !theirs)
         return [`${name}: only ${ours ? 'SNMP' : 'the agent'} has ${JSON.stringify(ours ?? theirs)}`]
       return Object.entries(ours).flatMap(([field, value]) => {
-        const [text, other] = [JSON.stringify(value), JSON.stringify(theirs[field])]
+        const text = JSON.stringify(value)
+        const other = JSON.stringify(theirs[field])
         return value === null || text === other ? [] : [`${name} ${key}: ${field} is ${text}, not ${other}`]
       })
     })

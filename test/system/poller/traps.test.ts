@@ -31,7 +31,8 @@ const state = mkdtempSync(join(tmpdir(), 'snmptrap-'))
 afterAll(() => rmSync(state, { recursive: true }))
 
 async function listen(senders: Record<string, SnmpLogin>, address = '127.0.0.1') {
-  const [traps, log] = [[] as string[], recordingLog()]
+  const traps = [] as string[]
+  const log = recordingLog()
   const receiver = new TrapReceiver({ address, port: 0, log, onTrap: (source) => traps.push(source) })
   onTestFinished(() => receiver.close())
   receiver.setSenders(new Map(Object.entries(senders)))
@@ -59,7 +60,8 @@ async function capture(program: string, login: SnmpLogin, ...more: string[]): Pr
 }
 
 async function openSocket(address: string, port: number) {
-  const [socket, replies] = [createSocket('udp4'), [] as Buffer[]]
+  const socket = createSocket('udp4')
+  const replies = [] as Buffer[]
   onTestFinished(() => void socket.close())
   socket.on('message', (reply) => replies.push(reply))
   await once(socket.bind(0, address), 'listening')
@@ -117,7 +119,8 @@ it('drops everything else without a reply', async () => {
   const { receiver, traps, port, target, log } = await listen(senders)
   receiver.setSenders(new Map(Object.entries(senders).slice(0, 2)).set('127.0.0.1', V2C_LOGIN))
   const engine = ['-e', '0x80000000046e657471', '-Z', '1,1']
-  const [v2c, v3] = [await capture('snmpinform', V2C_LOGIN), await capture('snmptrap', V3_LOGIN)]
+  const v2c = await capture('snmpinform', V2C_LOGIN)
+  const v3 = await capture('snmptrap', V3_LOGIN)
   const discovery = await capture('snmpinform', V3_LOGIN)
   const wrongUsers: SnmpLogin[] = [
     { ...V3_LOGIN, user: 'other' },
@@ -149,7 +152,8 @@ it('drops everything else without a reply', async () => {
 
 it('decodes only a part of a flood, and still receives from other devices', async () => {
   const { traps, port, target } = await listen({ '127.0.0.1': V2C_LOGIN, '127.0.0.2': V2C_LOGIN })
-  const [trap, { post }] = [await capture('snmptrap', V2C_LOGIN), await openSocket('127.0.0.2', port)]
+  const trap = await capture('snmptrap', V2C_LOGIN)
+  const { post } = await openSocket('127.0.0.2', port)
   const startedAt = performance.now()
   for (let i = 0; i < 2000; i++) await post(trap)
   await send('snmpinform', [...toLoginArguments(V2C_LOGIN), target, ...LINK_DOWN])

@@ -39,11 +39,9 @@ test('a trace runs from a live agent through three makes, two of them behind a j
     await replay.start()
   }
   const waitFor = createOutputWaiter(site.netq)
-  const [key, inventory, through] = [
-    join(root, 'key'),
-    join(root, 'hosts.ini'),
-    `${remote.address}:${jump.port}`,
-  ]
+  const key = join(root, 'key')
+  const inventory = join(root, 'hosts.ini')
+  const through = `${remote.address}:${jump.port}`
   writeFileSync(key, jump.keyLogin.key, { mode: 0o600 })
   writeFileSync(
     inventory,

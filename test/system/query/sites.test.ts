@@ -45,7 +45,8 @@ beforeAll(async () => {
   london.servers[0]!.extras = ['netq-gui']
   await Promise.all(Object.values(sites).map(startSite))
   for (const [i, [name, cluster]] of Object.entries(sites).entries()) {
-    const [host, fake] = [`${name}-leaf`, new FakeNetwork()]
+    const host = `${name}-leaf`
+    const fake = new FakeNetwork()
     fake.node(host, `10.${i}.0.1`).link(host, 'swp1')
     fake.address(host, 'swp1', '192.0.2.1/24')
     agents.push(startNetworkAgents(fake, cluster))

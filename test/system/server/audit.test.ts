@@ -108,7 +108,8 @@ it('serves the audit log on port 9002 only to a token with the scope audit', asy
   const { address } = cluster.getServer('ts01')
   const createToken = async (...words: string[]) =>
     (await ts('ts01', 'add', 'api-token', ...words)).out.trim()
-  const [ordinary, auditor] = [await createToken('ordinary'), await createToken('auditor', 'scope', 'audit')]
+  const ordinary = await createToken('ordinary')
+  const auditor = await createToken('auditor', 'scope', 'audit')
   await until(
     'the port is open',
     async () => (await fetchRest(address, '/api/v1/audit', { token: auditor })).status === 200,

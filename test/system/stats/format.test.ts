@@ -14,7 +14,8 @@ test('reads state of format version 1, and rejects a newer one without changing 
   const server = new TestInflux()
   onTestFinished(() => server.remove())
   await server.start()
-  const [database, influx] = [new InfluxStore(server.place), new InfluxClient(server.place)]
+  const database = new InfluxStore(server.place)
+  const influx = new InfluxClient(server.place)
   await database.ensureDatabase(30)
   const fixture = readFileSync(join(FIXTURES, 'statistics/1/4e69027/state.line-protocol'), 'utf8')
   await influx.write(INFLUX_DATABASE, STATE_RETENTION_POLICY, fixture.trimEnd().split('\n'))

@@ -209,7 +209,9 @@ describe('netq-stats-pushd', () => {
     await database.ensureUsers(...influx.passwords())
     await client.query('CREATE DATABASE netq WITH DURATION 30d NAME netq')
     const now = Date.now()
-    const [expired, retained, ahead] = [now - 32 * DAY_MS, now - 29 * DAY_MS, now + 365 * DAY_MS]
+    const expired = now - 32 * DAY_MS
+    const retained = now - 29 * DAY_MS
+    const ahead = now + 365 * DAY_MS
     await add(`${now}-0`, expired)
     await add(`${now}-1`, retained)
     await createWriter().step()

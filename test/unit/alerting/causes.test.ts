@@ -44,7 +44,8 @@ describe.each([
 
   test('is not the cause of a silent agent', async () => {
     const { server, pages, listCauses } = await start()
-    const [agents, seen] = [server.store.agents.bind(server.store), server.store.now]
+    const agents = server.store.agents.bind(server.store)
+    const seen = server.store.now
     server.store.agents = async () =>
       (await agents()).map((one) => (one.hostname === 'leaf02' ? { ...one, seen } : one))
     await server.wait(140_000)

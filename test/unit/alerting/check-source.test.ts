@@ -53,7 +53,8 @@ test('reports a late poll, an incomplete test and an unsaved baseline as problem
 test('a replica is cold until every test has a result, and again when netqd stops', async () => {
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(() => clock.mockRestore())
-  const [query, startLoop] = [vi.fn(), vi.fn()]
+  const query = vi.fn()
+  const startLoop = vi.fn()
   const source = new CheckSource(
     { query, startLoop, applyBaselineEdit: vi.fn() },
     createLog('notifier', 'error'),

@@ -16,7 +16,8 @@ const ITEM = { testId: 'addresses\tDuplicates', hostname: 'leaf01', subject: '10
 
 /** Returns true if a new master resolves the condition, which it does not see while a host is silent. */
 function isClearedWithout(silent: string, stored: object): boolean {
-  const [condition, id] = [load(stored), ITEM.testId]
+  const condition = load(stored)
+  const id = ITEM.testId
   const conditions = new CheckConditions([condition])
   const report = { id, conditions: [], unknownHosts: [silent], undecided: [], isPartial: false }
   const tests = [{ id, check: 'addresses', test: 'Duplicates' }]

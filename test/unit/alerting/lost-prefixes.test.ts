@@ -4,7 +4,9 @@ import { linkLocal } from '../../support/query/fake-network.ts'
 import { leafSpine } from '../query/trace/helpers.ts'
 
 const ROUTERS = ['leaf01', 'leaf02', 'spine01', 'spine02']
-const [LAN, AGGREGATE, LINK] = ['10.1.2.0/24', '10.1.2.0/23', '10.9.0.0/24']
+const LAN = '10.1.2.0/24'
+const AGGREGATE = '10.1.2.0/23'
+const LINK = '10.9.0.0/24'
 
 /** The other routers learn exactly these prefixes from leaf02, beside its loopback. */
 function createNetwork(...prefixes) {

@@ -22,7 +22,8 @@ async function standBy({ server }) {
 test('a fault between two masters pages once with its cause, and the record has its true start', async () => {
   const cluster = await simulateCluster(leafSpine())
   const promote = await standBy(cluster)
-  const [reset, startedAt] = [vi.spyOn(cluster.server.monitor, 'reset'), cluster.server.store.now]
+  const reset = vi.spyOn(cluster.server.monitor, 'reset')
+  const startedAt = cluster.server.store.now
   await cluster.change(broken(), 2)
   expect(cluster.pages).toEqual([])
   const { outages, unknown: gaps } = await promote(30)
@@ -65,7 +66,8 @@ test('a poll whose connection closes continues where it was', async () => {
   const { server, change } = await simulateCluster(leafSpine())
   await change(broken(), 0)
   const { monitor, store } = server
-  const [sequence, sources] = [monitor.nextSequence, server.createSources({ question: '' })]
+  const sequence = monitor.nextSequence
+  const sources = server.createSources({ question: '' })
   vi.spyOn(monitor.baseline, 'takeCensus').mockRejectedValueOnce(new Error('Connection is closed.'))
   await expect(monitor.poll(sequence, sources, store.now)).rejects.toThrow('closed')
   const { reports, coverage } = await monitor.poll(sequence, sources, store.now)

@@ -25,9 +25,12 @@ function findAllowance(name) {
 
 /** Each day has a server, a port, a subnet and a host without an agent of its own. */
 function createNetwork(day) {
-  const [network, host, port] = [leafSpine(), `guest${day}`, `swp${100 + day}`]
+  const network = leafSpine()
+  const host = `guest${day}`
+  const port = `swp${100 + day}`
   const subnet = `10.${100 + (day >> 8)}.${day & 255}`
-  const [near, far] = [network.link('leaf01', port), network.node(host).link(host, 'eth1', { type: 'eth' })]
+  const near = network.link('leaf01', port)
+  const far = network.node(host).link(host, 'eth1', { type: 'eth' })
   network.address('leaf01', port, `${subnet}.1/24`).address(host, 'eth1', `${subnet}.2/24`)
   network.neighbor('leaf01', port, `${subnet}.2`, far).neighbor(host, 'eth1', `${subnet}.1`, near)
   network.neighbor(

@@ -3,7 +3,8 @@ import { type QueryWarning, queryWarnings } from '../../../src/contracts/message
 import { type ApiNote, listNoteTexts, toMessages } from '../../../web/lib/notes.ts'
 
 const { create } = queryWarnings
-const [time, server] = ['2026-11-23T15:00:00Z', 'ts01']
+const time = '2026-11-23T15:00:00Z'
+const server = 'ts01'
 const range = { from: '2026-11-23T14:00:00Z', until: time }
 
 const show = (...warnings: QueryWarning[]) =>

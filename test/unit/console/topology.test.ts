@@ -158,11 +158,9 @@ describe('the topology layout', () => {
   })
 
   it('puts superspines above the spines of serverless pods, even if a leaf has lost a cable', () => {
-    const [pods, planes, leaves] = [
-      [1, 2, 3],
-      [1, 2],
-      [1, 2, 3, 4],
-    ]
+    const pods = [1, 2, 3]
+    const planes = [1, 2]
+    const leaves = [1, 2, 3, 4]
     const cables = pods.flatMap((pod) =>
       planes.flatMap((plane) => [
         cable(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
@@ -181,7 +179,8 @@ describe('the topology layout', () => {
   })
 
   it('positions every node, for any cabling and before the width is known', () => {
-    const [node, port] = [fc.nat(12).map((n) => `node${n}`), fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')]
+    const node = fc.nat(12).map((n) => `node${n}`)
+    const port = fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')
     const cabling = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
     fc.assert(
       fc.property(cabling, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {

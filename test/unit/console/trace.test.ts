@@ -237,7 +237,8 @@ it('lists an MTU mismatch once for both directions', async () => {
 })
 
 it('names the nodes that only one direction uses', async () => {
-  const [symmetric, wide] = [await runTrace(leafSpine()), await runTrace(wideLeafSpine(3))]
+  const symmetric = await runTrace(leafSpine())
+  const wide = await runTrace(wideLeafSpine(3))
   expect(describeAsymmetry(symmetric, symmetric.back!)).toBeUndefined()
   expect(describeAsymmetry(wide, wide.back!)).toBe('Asymmetric routing: only the forward path uses spine03')
 })

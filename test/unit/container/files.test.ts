@@ -57,7 +57,8 @@ it("restores the people's accounts, and keeps the system accounts of a new image
 })
 
 it('copies new, complete log lines, also from a new or rotated file', () => {
-  const [first, second] = [join(folder, 'a.log'), join(folder, 'b.log')]
+  const first = join(folder, 'a.log')
+  const second = join(folder, 'b.log')
   writeFileSync(first, 'from the last run\n')
   let output = ''
   const forwarder = new LogForwarder([first, second], (text) => {

@@ -83,7 +83,8 @@ test('a failed request releases its slot', async () => {
 
 test('queues that share slots take turns, and each has its own waiting limit', async () => {
   const slots = new ExecutionSlots(1)
-  const [flooded, quiet] = [createQueue(3, 10, slots), createQueue(3, 10, slots)]
+  const flooded = createQueue(3, 10, slots)
+  const quiet = createQueue(3, 10, slots)
   const log: string[] = []
   const requests = ['a', 'b', 'c', 'd'].map((clientId) => new ManualRequest(flooded, clientId, log))
   await expect(new ManualRequest(flooded, 'e').done).rejects.toThrow(OverloadedError)
@@ -98,7 +99,8 @@ test('the deadline rejects only requests that waited, and never frees a slot tha
   onTestFinished(() => void vi.useRealTimers())
   const queue = createQueue(10, 10)
   const first = new ManualRequest(queue, 'a')
-  const [running, waiting] = [new ManualRequest(queue, 'b'), new ManualRequest(queue, 'c')]
+  const running = new ManualRequest(queue, 'b')
+  const waiting = new ManualRequest(queue, 'c')
   const rejections = [running, waiting].map(({ done }) => expect(done).rejects.toThrow(OverloadedError))
   await vi.advanceTimersByTimeAsync(50_000)
   await first.complete()

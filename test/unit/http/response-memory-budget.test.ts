@@ -6,7 +6,8 @@ import type { HttpReply } from '../../../src/http/reply.ts'
 import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
 import { until } from '../../support/until.ts'
 
-const [operator, rogue] = ['127.0.0.2', '127.0.0.3']
+const operator = '127.0.0.2'
+const rogue = '127.0.0.3'
 
 test('over the budget, only the client that does not read loses its responses', async () => {
   const reply: HttpReply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { type DeviceSample, judgeSamples } from '../../../lab/faults/checkers/devices.ts'
 
-const [A, B] = ['10.0.0.5', '10.0.0.6']
+const A = '10.0.0.5'
+const B = '10.0.0.6'
 const createSample = (assignment: string, poller: string, seq: number, more = {}): DeviceSample => ({
   assignment,
   seq,

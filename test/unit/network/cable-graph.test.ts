@@ -104,7 +104,8 @@ it('follows a cable that moves, and answers for the earlier snapshot again', asy
 })
 
 it('pairs the ends of a lost cable from the history, whatever they called each other', async () => {
-  const [cables, memory] = [new CableGraph(await load(unnumbered())), new NeighborMemory()]
+  const cables = new CableGraph(await load(unnumbered()))
+  const memory = new NeighborMemory()
   memory.recall('r1', 'swp1', { peerHostname: 'r2.example.net', peerInterface: 'uplink', lostAt: NOW })
   memory.recall('r2', 'swp1', { peerHostname: 'r1', peerInterface: 'swp1', lostAt: NOW })
   expect(cables.listNeighbors({ hostname: 'r1', interface: 'swp1' }, memory)).toEqual([

@@ -23,10 +23,8 @@ test('a model of a past time steps through the history, and agrees with one load
     for (const { hostname, row } of network.rows(name)) fixture.add(START - SECOND, hostname, { [name]: row })
   const findRow = (table: string, host: string, field: string, value: string) =>
     network.rows(table).find(({ hostname, row }) => hostname === host && row[field] === value)!.row
-  const [route, port] = [
-    findRow('route', 'leaf01', 'prefix', '10.1.2.0/24'),
-    findRow('link', 'leaf02', 'interface', 'swp1'),
-  ]
+  const route = findRow('route', 'leaf01', 'prefix', '10.1.2.0/24')
+  const port = findRow('link', 'leaf02', 'interface', 'swp1')
   const steps = [
     ['leaf01', { route: formatRowKey(routeTable, route) }],
     ['leaf01', { route }],
@@ -36,7 +34,9 @@ test('a model of a past time steps through the history, and agrees with one load
   for (const [i, [hostname, rows]] of steps.entries()) fixture.add(START + (i + 1) * SECOND, hostname, rows)
 
   const load = async (at: number) => {
-    const [model, store, present] = [new NetworkModel(), fixture.history.openAt(at, NOW), network.reader()]
+    const model = new NetworkModel()
+    const store = fixture.history.openAt(at, NOW)
+    const present = network.reader()
     const context = { agents: await present.agents(), health: await present.health(), at: NOW }
     const small = await model.takeSnapshot(store, reachabilityCheck.reads, context)
     const selector = { ...model.createSelector(store), readBaseline: async () => network.baseline }
@@ -53,7 +53,8 @@ test('a model of a past time steps through the history, and agrees with one load
   let snapshot = await load(START)
   const failing = [listFailures(snapshot).length > 0]
   for (const [i, [hostname]] of steps.entries()) {
-    const [changes, to] = [[] as ParsedChange[], START + (i + 1) * SECOND]
+    const changes = [] as ParsedChange[]
+    const to = START + (i + 1) * SECOND
     forEachTransition(fixture.file, hostname, ['route', 'link'], { from: to - 1, to }, (transition) => {
       changes.push(parseTransition(transition)!)
     })

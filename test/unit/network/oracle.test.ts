@@ -135,7 +135,8 @@ function compareReachability(comparison: Comparison, learned: ReadonlySet<string
   const working = new Set<string>()
   const findVlan = (hostname: string) => network.hosts.find((host) => host.hostname === hostname)?.vlan
   for (const { from, to } of listPairs(comparison)) {
-    const [pair, traced] = [formatPair(from, to.ip), oracle.ping(from, to.ip)]
+    const pair = formatPair(from, to.ip)
+    const traced = oracle.ping(from, to.ip)
     const describe = () => `${pair}: ${describeTrace(traced)}`
     const isUnanswered = traced.requests.every(isDelivered) && traced.isDropped
     if (isUnanswered && oracle.ping(to, from.ip).requests.every(isDelivered)) covered.add('untracked reply')
@@ -191,7 +192,8 @@ function compareIntent({ network, snapshot, oracle, verify }: Comparison): void 
     for (const from of plan.sources.filter((source) => source.interface))
       for (const { ip, version, owner } of plan.destinations) {
         if (version !== from.version || owner!.hostname === from.hostname) continue
-        const [traced, verdict = 'passed'] = [oracle.ping(from, ip), verdicts.get(formatPair(from, ip))]
+        const traced = oracle.ping(from, ip)
+        const verdict = verdicts.get(formatPair(from, ip)) ?? 'passed'
         const arrives = traced.requests.some((path) => formatPath(path) === formatEnd(owner!.hostname))
         // A rule also fails for the return path of a request that is not known to arrive.
         const agrees =
@@ -304,7 +306,8 @@ async function compareImpact({ network, snapshot, oracle, verify }: Comparison):
 }
 
 function compareRedundancy({ snapshot, oracle, verify }: Comparison): void {
-  const [{ routers }, ports] = [findPaths(snapshot).endpoints, PortMap.of(snapshot)]
+  const { routers } = findPaths(snapshot).endpoints
+  const ports = PortMap.of(snapshot)
   const formatCable = (port) => formatSet([port, port.peer ?? port].map(formatPort))
   const loopbacks = findRedundancy(snapshot).filter(({ title }) => routers.some(({ ip }) => ip === title))
   const edges = routers.filter(({ hostname }) => loopbacks.some(({ owners }) => owners.includes(hostname)))

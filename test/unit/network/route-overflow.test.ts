@@ -58,7 +58,8 @@ test('follows the size of a large table, of which few changes need an evaluation
 })
 
 function createTable() {
-  const [table, overflow] = [new HeldTable(routeTable), new RouteOverflow()]
+  const table = new HeldTable(routeTable)
+  const overflow = new RouteOverflow()
   const whole = { maxRows: 10, isRelevant: () => true, overflow }
   const countHeld = async (store: Parameters<HeldTable['read']>[0]) => {
     const held = await table.read(store, ['a'], { terms: [], createFilter: () => () => false, whole })

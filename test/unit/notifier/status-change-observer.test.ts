@@ -339,7 +339,8 @@ describe('polled devices', () => {
       for (const end = now + seconds * SECOND; now < end; now += 2 * SECOND) {
         const state = snapshot({ now, health: { ...healthy, markerTime: now }, ...changed })
         for (const { table, host, key, row } of observer.findChanges(state, observed)) {
-          const [field, after] = [`${table}\t${host}\t${key}`, row && JSON.stringify(row)]
+          const field = `${table}\t${host}\t${key}`
+          const after = row && JSON.stringify(row)
           const event = changeToEvent({ hostname: host, table, key, before: observed[field], after }, now)
           if (event) events.push(`${event.recovers ? 'RECOVERY' : event.severity} ${event.message}`)
           if (after) observed[field] = after

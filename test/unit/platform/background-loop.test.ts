@@ -10,7 +10,8 @@ const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 
 /** Returns the times at which the loop's steps have begun. */
 function startLoop(step: () => Promise<number>, options = {}): number[] {
-  const [startedAt, times] = [performance.now(), [] as number[]]
+  const startedAt = performance.now()
+  const times = [] as number[]
   const record = () => {
     times.push(performance.now() - startedAt)
     return step()
@@ -30,7 +31,8 @@ test('sleeps until its trigger fires', async () => {
 })
 
 test('finds a change whose notification was lost at the next sweep', async () => {
-  let [stored, seen] = ['old', '']
+  let stored = 'old'
+  let seen = ''
   const read = async () => {
     seen = stored
     return Infinity

@@ -13,7 +13,8 @@ test('a time far in the future is not recent', () => {
 test('a clock that is briefly ahead ends no session, undoes no logout, and prolongs no login', () => {
   const sessions = new SessionManager(() => 'key')
   const now = Date.now()
-  const [kept, ended] = [sessions.create('kept', now), sessions.create('ended', now)]
+  const kept = sessions.create('kept', now)
+  const ended = sessions.create('ended', now)
   sessions.end(ended, now)
   const clock = vi.spyOn(Date, 'now').mockReturnValue(now + YEAR_MS)
   sessions.listLogouts(Date.now())

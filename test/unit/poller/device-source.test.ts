@@ -318,7 +318,8 @@ describe('after a move', () => {
   test('the first response is reported immediately', async () => {
     const before = start()
     await advance(20 * SECOND)
-    const [after, movedAt] = [start(before), Date.now()]
+    const after = start(before)
+    const movedAt = Date.now()
     await advance(SECOND)
     expect(after.answers).toContain(movedAt)
   })

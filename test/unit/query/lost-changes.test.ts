@@ -7,7 +7,8 @@ import { leafSpine } from './trace/helpers.ts'
 const MINUTE = 60_000
 const recorded = new RecordedNetwork(leafSpine())
 afterAll(() => recorded.close())
-const [from, until] = [NOW - 40 * MINUTE, NOW - 20 * MINUTE]
+const from = NOW - 40 * MINUTE
+const until = NOW - 20 * MINUTE
 const losses = [{ hostname: 'leaf01', from, until, reportedAt: until, reason: 'the spool was full' }]
 recorded.db.agents.add(CLUSTER_STATUS_PSEUDO_HOST, until, JSON.stringify({ writableSince: BEGIN, losses }))
 

@@ -156,7 +156,8 @@ const findLayer = (file: string) => file.split('/', layerDepth(file)).join('/')
 const isCommon = (part: string) => /^src\/[^/]+\.ts$/.test(part)
 
 function isUpward({ from, to, typeOnly }: Import): boolean {
-  const [part, target] = [findLayer(from), findLayer(to)]
+  const part = findLayer(from)
+  const target = findLayer(to)
   if (part === target || wiring.includes(part)) return false
   // Table types and the files directly in src are available to all layers.
   if ((typeOnly && target === 'src/tables') || isCommon(target)) return false

@@ -17,7 +17,8 @@ it('a released abbreviation keeps its meaning', () => {
   const lines = text.split('\n').filter((line) => /^\w/.test(line))
   expect(lines.length).toBeGreaterThan(1000)
   const broken = lines.flatMap((line) => {
-    const [full, short] = [read(line.replace(/[[\]]/g, '')), read(line.replace(/\[.*\]/, ''))]
+    const full = read(line.replace(/[[\]]/g, ''))
+    const short = read(line.replace(/\[.*\]/, ''))
     return Array.isArray(full) && isDeepStrictEqual(short, full) ? [] : [`${line}: ${short}`]
   })
   expect(broken).toEqual([])

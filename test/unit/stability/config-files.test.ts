@@ -67,7 +67,8 @@ describe.each([
   ['0.3.0', '0.2.0'],
   ['0.4.0', '0.3.0'],
 ] as const)('after an upgrade from %s', (release, otherRelease) => {
-  const [recorded, other] = [readRecording(release), readRecording(otherRelease)]
+  const recorded = readRecording(release)
+  const other = readRecording(otherRelease)
   const differences = DIFFERENCES[release]
   const cases: string[] = listCases()
 

@@ -57,10 +57,8 @@ test('unknown keys survive a rewrite while their record is the same', () => {
 
 test('unknown keys go with the record that is replaced; those at the top stay', () => {
   const { paths, known, state } = loadExtendedState()
-  const [desired, proposal] = [
-    { ...known.desired, generation: 4 },
-    { ...known.proposal, id: 'p2' },
-  ]
+  const desired = { ...known.desired, generation: 4 }
+  const proposal = { ...known.proposal, id: 'p2' }
   const vote = { epoch: 8, to: '192.0.2.3' }
   state.setDesired(desired)
   state.propose(proposal)

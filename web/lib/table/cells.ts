@@ -66,7 +66,8 @@ function buildCell(fields: FieldSchemas, field: string, row: ApiRow, times: Time
     const mark = field === 'lastChanged' && row.sampled === true ? '~' : ''
     return { text: mark + text, sortKey: value, ...(isTime && { time: value * 1000 }) }
   }
-  const [level, link] = [findLevel(row, field), findLink(field, schema, row)]
+  const level = findLevel(row, field)
+  const link = findLink(field, schema, row)
   const isHost = HOST_FIELDS.includes(field) && isSingleName(value)
   return { text, sortKey: text, isHost, ...(level && { level }), ...(link && { link }) }
 }
@@ -86,7 +87,8 @@ function findLink(field: string, schema: FieldSchema, row: ApiRow): TableCell['l
 
 /** Lists the fields that an update changed: `State: up -> down`. */
 function describeChange({ properties = {} }: FieldSchema, row: ApiRow, times: TimeContext): string {
-  const [before, after] = [row.before, row.after] as (ApiRow | null | undefined)[]
+  const before = row.before as ApiRow | null | undefined
+  const after = row.after as ApiRow | null | undefined
   if (!before || !after) return ''
   const format = (side: ApiRow, field: string) =>
     isEmptyValue(side[field]) ? 'none' : formatValue(side[field], properties[field] ?? {}, side, times)

@@ -63,7 +63,8 @@ const VERDICT_FIELDS = [
 
 /** Returns the status that a field reports, if any. */
 export function findLevel(row: ApiRow, field: string): CellLevel | undefined {
-  const [levels, value] = [LEVELS_BY_FIELD.get(field), row[field]]
+  const levels = LEVELS_BY_FIELD.get(field)
+  const value = row[field]
   // A removed row has no state any more. The severity of a rule or a resolved alert is no present problem.
   if (row.dbState === 'Del') return undefined
   if (!levels) return Array.isArray(value) && value.length > 0 ? LEVEL_BY_LIST_FIELD.get(field) : undefined

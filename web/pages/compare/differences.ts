@@ -138,12 +138,14 @@ export function listFieldChanges(
 ): FieldChange[] {
   if (!before || !after) return []
   return Object.keys({ ...before, ...after }).flatMap((field): FieldChange[] => {
-    const [oldValue, newValue] = [before[field], after[field]]
+    const oldValue = before[field]
+    const newValue = after[field]
     const format = (value: unknown) =>
       TIME_FIELDS.includes(field) && typeof value === 'number' && isDate(value)
         ? formatAbsoluteTime(value * 1000, zone)
         : formatValue(value)
-    const [oldText, newText] = [format(oldValue), format(newValue)]
+    const oldText = format(oldValue)
+    const newText = format(newValue)
     if (oldText === newText) return []
     if (Array.isArray(oldValue) && Array.isArray(newValue)) {
       const removed = formatValue(subtractList(oldValue, newValue))

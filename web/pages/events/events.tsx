@@ -51,7 +51,8 @@ export function EventsPage() {
   const groups = useMemo(() => foldRepeats(events), [events])
   // The range that history covers, which is shorter than the requested one on a young system.
   const range = data?.notes?.find(({ code }) => code === 'changes')?.facts
-  const [from, until] = [Date.parse(String(range?.from)), Date.parse(String(range?.until))]
+  const from = Date.parse(String(range?.from))
+  const until = Date.parse(String(range?.until))
   const update = (overrides: UrlParams) =>
     navigate(buildUrl(path, { span, level, find, ...overrides }), false)
   return (

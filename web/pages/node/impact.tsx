@@ -52,7 +52,8 @@ function toFailureParams(hostname: string, port: string, others: string) {
 /** Shows what would be lost without a node or one of its links, and without others at the same time. */
 export function ImpactPage() {
   const { search } = useLocation()
-  const [hostname, port] = [search.get('hostname') ?? '', search.get('interface') ?? '']
+  const hostname = search.get('hostname') ?? ''
+  const port = search.get('interface') ?? ''
   const others = search.get('with') ?? ''
   const toUrl = (query: string, params: UrlParams) =>
     hostname === '' ? undefined : buildUrl(`/api/v1/${query}`, params)

@@ -95,7 +95,8 @@ function Node({ name }: { readonly name: string }) {
 }
 
 function AgentBadge({ agent, isLost }: { readonly agent: ApiRow; readonly isLost: boolean }) {
-  const [status, device] = [isLost ? 'unknown' : String(agent.status), getDevice(agent)]
+  const status = isLost ? 'unknown' : String(agent.status)
+  const device = getDevice(agent)
   const level = ({ Fresh: 'good', Waiting: 'warning', Rotten: 'bad' } as const)[status] ?? 'unknown'
   const label = device && formatDeviceBadge(isLost ? { ...device, state: 'unknown' } : device)
   return <StatusBadge level={level}>{label ?? `Agent ${status.toLowerCase()}`}</StatusBadge>

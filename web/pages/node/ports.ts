@@ -68,7 +68,8 @@ function findManagementPorts(names: readonly string[], { links, addresses, serve
 /** src/text/net/ip.ts needs Node's modules. */
 function isInSubnet(address: string, subnet: string): boolean {
   const [network = '', length] = subnet.split('/')
-  const [bits, networkBits] = [toBits(address), toBits(network)]
+  const bits = toBits(address)
+  const networkBits = toBits(network)
   return bits.length === networkBits.length && bits.startsWith(networkBits.slice(0, Number(length ?? 128)))
 }
 

@@ -69,7 +69,8 @@ export async function findAtSites(search: SiteSearch): Promise<SitesFinding> {
   const absent = findings.filter(({ answers }) => answers.length === 0)
   const linkSites = (list: readonly SiteFinding[]) =>
     joinPhrases(list.map(({ status }) => linkSite(status, text)))
-  const [unknown, searched] = [absent.filter((one) => one.isPartial), absent.filter((one) => !one.isPartial)]
+  const unknown = absent.filter((one) => one.isPartial)
+  const searched = absent.filter((one) => !one.isPartial)
   const subject = describeQuery(query)
   const unknownAnswer: Answer = {
     level: 'unknown',
@@ -106,11 +107,9 @@ async function findAtSite(
   )
   reader.addNotes(notes)
   const { answers, evidence } = await findCurrent(query, agents, reader)
-  const [origin, siteLink, staleHosts] = [
-    getConsoleOrigin(status),
-    linkSite(status, text),
-    listStaleHosts(agents),
-  ]
+  const origin = getConsoleOrigin(status)
+  const siteLink = linkSite(status, text)
+  const staleHosts = listStaleHosts(agents)
   const relink = (parts: Phrase): Phrase =>
     parts.map((part) => (typeof part === 'string' ? part : { ...part, origin }))
   const markStale = (cell: Phrase): Phrase =>

@@ -15,10 +15,8 @@ import type { SearchReader } from './reader.ts'
 export async function findVni(vni: string, reader: SearchReader): Promise<Finding> {
   const [vxlans, evpn] = await Promise.all([reader.read('vxlan', { vni }), reader.read('evpn', { vni })])
   const hosts = listUnique([...vxlans, ...evpn].map(({ hostname }) => hostname))
-  const [vxlanByHost, evpnByHost] = [
-    new Map(vxlans.map((row) => [row.hostname, row])),
-    new Map(evpn.map((row) => [row.hostname, row])),
-  ]
+  const vxlanByHost = new Map(vxlans.map((row) => [row.hostname, row]))
+  const evpnByHost = new Map(evpn.map((row) => [row.hostname, row]))
   const types = listUnique(evpn.map(({ type }) => type)).join(' or ')
   const vrfs = listUnique(evpn.flatMap(({ vrf }) => vrf ?? []))
   const vlans = listUnique(vxlans.flatMap(({ vlan }) => vlan ?? [])).map((id) =>
@@ -36,7 +34,8 @@ export async function findVni(vni: string, reader: SearchReader): Promise<Findin
   ]
   const headline = phrase`VNI ${vni} is ${types && `an ${types} VNI `}on ${pluralize(hosts.length, 'VTEP')}: ${listPhrases(hosts.map(linkHost), 6)}`
   const toRow = (hostname: string) => {
-    const [vxlan, control] = [vxlanByHost.get(hostname), evpnByHost.get(hostname)]
+    const vxlan = vxlanByHost.get(hostname)
+    const control = evpnByHost.get(hostname)
     const vtep = vxlan?.vtepIp ?? control?.vtepIp
     return [
       vxlan ? linkPort(vxlan) : linkHost(hostname),

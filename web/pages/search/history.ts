@@ -18,7 +18,8 @@ export function toAddressEntry(
   { time, what, vlan, from, to }: AddressEventRow,
   subject: Phrase = [],
 ): HistoryEntry {
-  const [origin, target] = [describeLocation(from), describeLocation(to)]
+  const origin = describeLocation(from)
+  const target = describeLocation(to)
   const verb = subject.length > 0 ? phrase`${subject} ${what}` : `${what[0]!.toUpperCase()}${what.slice(1)}`
   const place =
     from === null
@@ -38,7 +39,8 @@ export function toAddressEntry(
  * new MAC address and, while no node owns the address, the first entry to appear and the last to go.
  */
 export function dropNeighborAging(events: readonly AddressEventRow[]): AddressEventRow[] {
-  const [owners, neighbors] = [new Set<string>(), new Set<string>()]
+  const owners = new Set<string>()
+  const neighbors = new Set<string>()
   let latestMac: string | undefined
   return events.filter(({ what, from, to }) => {
     const { mac } = parseLocation(to ?? from ?? '')

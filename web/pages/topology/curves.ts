@@ -34,7 +34,8 @@ export function routeLinks<Bundle extends HostPair>(
     })
     const isArc = a!.y === b!.y
     // An arc takes the outermost ports, so that it crosses no other line of its nodes.
-    const [start, end] = [toEnd(a!, !isArc, isArc ? 1e9 : b!.x), toEnd(b!, false, isArc ? -1e9 : a!.x)]
+    const start = toEnd(a!, !isArc, isArc ? 1e9 : b!.x)
+    const end = toEnd(b!, false, isArc ? -1e9 : a!.x)
     return { bundle, start, end, isArc }
   })
   const ends = lines.flatMap(({ start, end }) => [start, end])

@@ -134,7 +134,8 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, silenceLabel, onPoint
       .map(({ address, state }) => `${address}: ${state}`),
     ...(utilization === null ? [] : [`Busiest port: ${formatUtilization(utilization)}`]),
   ]
-  const [enter, leave] = [() => onPoint(hostname), () => onPoint(undefined)]
+  const enter = () => onPoint(hostname)
+  const leave = () => onPoint(undefined)
   return (
     <li
       style={{ left: `${x}px`, top: `${y}px`, width: `${layout.nodeWidth}px` }}

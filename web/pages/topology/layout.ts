@@ -75,7 +75,8 @@ export function layOutTopology(
 ): TopologyLayout {
   const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
   const lengths = [...tiers.keys()].map((name) => name.length).sort((a, b) => b - a)
-  const [longest = 0, usual = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
+  const longest = lengths[0] ?? 0
+  const usual = lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)] ?? 0
   // The start of an address does not identify its host.
   const typical = Math.max(usual, ...[...tiers.keys()].map((name) => /^[\d.]*/.exec(name)![0].length + 1))
   const racks = groupIntoRacks(tiers, bundles, getLabels)
@@ -221,7 +222,8 @@ function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[], getLabels: L
     rackByLeaf.set(name, rack)
   }
   const join = (peer: string, other: string) => {
-    const [rack, merged] = [rackByLeaf.get(peer)!, rackByLeaf.get(other)!]
+    const rack = rackByLeaf.get(peer)!
+    const merged = rackByLeaf.get(other)!
     if (rack === merged || rack.name !== merged.name) return
     if (rack.leaves.length + merged.leaves.length > MAX_LEAVES_PER_RACK) return
     rack.leaves.push(...merged.leaves)

@@ -44,7 +44,8 @@ export function connectBoxes(first: Area, second: Area): { d: string; x: number;
   const [from, to] = isArc
     ? [a.x + 0.8 * a.width, b.x + 0.2 * b.width]
     : [a.x + a.width / 2, b.x + b.width / 2]
-  const [top, bottom] = [isArc ? a.y : a.y + a.height, b.y]
+  const top = isArc ? a.y : a.y + a.height
+  const bottom = b.y
   const control = isArc ? Math.min(top, bottom) - TOP_MARGIN_PX : (top + bottom) / 2
   return {
     d: `M${from} ${top}C${from} ${control} ${to} ${control} ${to} ${bottom}`,

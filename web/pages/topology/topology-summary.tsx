@@ -41,7 +41,8 @@ function SummaryMap({ groups, groupLinks }: SummarizedTopology) {
   const lines = groupLinks
     .toSorted((a, b) => compareByState(b, a))
     .map((link) => {
-      const [from, to] = [areas[link.from]!, areas[link.to]!]
+      const from = areas[link.from]!
+      const to = areas[link.to]!
       return { ...link, ...(from === to ? { d: '', x: from.x, y: from.y } : connectBoxes(from, to)) }
     })
   return (

@@ -32,7 +32,8 @@ export function WorstLinks({ summary }: { readonly summary: TopologySummaryPoll 
       .map((link) => <LinkRow key={`${link.hostname} ${link.interface} ${link.peerHostname}`} link={link} />)
   const pathRows = lossyPaths.map((path) => <PathRow key={`${path.hostname} ${path.target}`} path={path} />)
   // One lossy link affects many paths, which must not displace it.
-  const [bad, others] = [toRows(['bad']), toRows(['warning', 'unknown'])]
+  const bad = toRows(['bad'])
+  const others = toRows(['warning', 'unknown'])
   const pathCount = Math.max(1, MAX_ROWS - bad.length - others.length)
   const problems = [...bad, ...pathRows.slice(0, pathCount), ...others].slice(0, MAX_ROWS)
   const busiest = toRows(['good']).slice(0, MAX_ROWS - problems.length)

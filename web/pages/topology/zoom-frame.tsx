@@ -135,7 +135,8 @@ function listenForZoomGestures(
   }
   let spread = 0
   const onTouch = (event: TouchEvent) => {
-    const [a, b] = [event.touches[0], event.touches[1]]
+    const a = event.touches[0]
+    const b = event.touches[1]
     const previous = spread
     spread = a && b ? Math.hypot(a.clientX - b.clientX, a.clientY - b.clientY) : 0
     if (!a || !b || event.type !== 'touchmove' || previous === 0) return

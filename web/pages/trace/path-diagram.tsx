@@ -110,8 +110,10 @@ function measureLinks(frame: HTMLElement, links: readonly GraphLink[], isAcross:
     ] as const
   }
   return links.map(({ from, to, state }) => {
-    const [[x1, y1], [x2, y2]] = [locate(from, 1), locate(to, 0)]
-    const [x, y] = [(x1 + x2) / 2, (y1 + y2) / 2]
+    const [x1, y1] = locate(from, 1)
+    const [x2, y2] = locate(to, 0)
+    const x = (x1 + x2) / 2
+    const y = (y1 + y2) / 2
     const controls = isAcross ? `${x} ${y1} ${x} ${y2}` : `${x1} ${y} ${x2} ${y}`
     return { state, d: `M${x1} ${y1}C${controls} ${x2} ${y2}` }
   })

@@ -117,7 +117,8 @@ export function buildPathGraph(trace: OneWayTrace, maxPerStage: number): PathGra
       to: toLinkEnd(to, to.inPort, 'in', places.get(to)!, places.get(walk[i]!)!),
     })),
   )
-  const [outEnds, inEnds] = [crossings.map(({ from }) => from), crossings.map(({ to }) => to)]
+  const outEnds = crossings.map(({ from }) => from)
+  const inEnds = crossings.map(({ to }) => to)
   // A source without an agent enters through a port that no link leads to.
   for (const [first] of walks)
     if (first!.inPort !== null)
@@ -161,7 +162,8 @@ function listVisits(path: TracedPath, { linkErrors = [] }: OneWayTrace): Visit[]
   const reason = getStopReason(path)
   // Lost probes show that something drops packets, but not where.
   if (reason?.facts.hostname === undefined) return visits
-  const [last, stop] = [visits.at(-1)!, toStopLevel(path)]
+  const last = visits.at(-1)!
+  const stop = toStopLevel(path)
   const port = reason.facts.interface
   const problem = { level: stop, text: reason.sentence }
   if (last.outPort === null) {
@@ -188,10 +190,8 @@ function listVisits(path: TracedPath, { linkErrors = [] }: OneWayTrace): Visit[]
 
 function listDetails({ hops, tunnels, interface: owner }: TracedPath, stage: number): string[] {
   const { route, outVrf, inVlan, outVlan } = hops[stage]!
-  const [entered, left] = [
-    tunnels.find(({ fromHop }) => fromHop === stage + 1),
-    tunnels.find(({ toHop }) => toHop === stage + 1),
-  ]
+  const entered = tunnels.find(({ fromHop }) => fromHop === stage + 1)
+  const left = tunnels.find(({ toHop }) => toHop === stage + 1)
   return [
     left && `VTEP ${left.toVtep}`,
     entered?.fromVtep && `VTEP ${entered.fromVtep}`,

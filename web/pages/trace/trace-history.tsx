@@ -114,7 +114,8 @@ function Intervals({ intervals, toUrl }: IntervalsProps) {
       <ol class="trace-intervals" aria-label="Intervals">
         {intervals.map((interval, i) => {
           const { state, start, unverified, startUncertaintySeconds: within } = interval
-          const [time, { href, label }] = [formatAbsoluteTime(start * 1000, zone), spans[i]!]
+          const time = formatAbsoluteTime(start * 1000, zone)
+          const { href, label } = spans[i]!
           return (
             <li key={start}>
               <span>

@@ -211,7 +211,8 @@ export function formatHeadline(result: TraceJson): string {
 
 /** Returns the node at the far end of a path's last cable, if the path stops because of that node. */
 export function findUnreachedHost(path: TracedPath): string | undefined {
-  const [last, named] = [path.hops.at(-1)!, getStopReason(path)?.facts.hostname]
+  const last = path.hops.at(-1)!
+  const named = getStopReason(path)?.facts.hostname
   return last.outPort !== null && named !== last.hostname ? named : undefined
 }
 
@@ -226,7 +227,8 @@ export function describeAsymmetry(forward: OneWayTrace, back: OneWayTrace): stri
       ...paths.flatMap(({ hops }) => hops.map(({ hostname }) => hostname)),
       ...paths.flatMap(({ tunnels }) => tunnels.map(({ vni }) => `VNI ${vni}`)),
     ])
-  const [there, home] = [listUsed(forward), listUsed(back)]
+  const there = listUsed(forward)
+  const home = listUsed(back)
   const parts = [
     ['forward', there.filter((name) => !home.includes(name))] as const,
     ['return', home.filter((name) => !there.includes(name))] as const,

@@ -60,7 +60,8 @@ const COMPARE_MARGIN_MS = 30_000
  * @param now epoch milliseconds; the server rejects later times
  */
 export function toCompareRange({ lastChanged }: RankedChangeJson, now: number): { from: string; to: string } {
-  const [from, to] = [lastChanged * 1000 - COMPARE_MARGIN_MS, lastChanged * 1000 + COMPARE_MARGIN_MS]
+  const from = lastChanged * 1000 - COMPARE_MARGIN_MS
+  const to = lastChanged * 1000 + COMPARE_MARGIN_MS
   return { from: formatIsoSeconds(from), to: to < now ? formatIsoSeconds(to) : 'now' }
 }
 

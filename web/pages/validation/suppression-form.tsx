@@ -76,10 +76,8 @@ export function SuppressionForm({ check, response, onChange }: SuppressionFormPr
         onClose={() => setAction(undefined)}
       />
     )
-  const [hosts, names] = [
-    listDistinct(response.failedNodes, 'hostname'),
-    listDistinct(response.suppressedNodes, 'suppressedBy'),
-  ]
+  const hosts = listDistinct(response.failedNodes, 'hostname')
+  const names = listDistinct(response.suppressedNodes, 'suppressedBy')
   const actions = [
     ...(hosts.length > 0 ? [buildSuppressAction(check, hosts)] : []),
     ...(names.length > 0 ? [buildUnsuppressAction(names)] : []),

@@ -16,7 +16,8 @@ export const bond: Feature = {
       const secondCable = link.members.map((member, i) => {
         const { node, port } = member
         const { id } = link.members[1 - i]!.node
-        const [name, secondPort] = [`bond${id}`, `swp${30 + id}`]
+        const name = `bond${id}`
+        const secondPort = `swp${30 + id}`
         const device = `${name} address ${deriveMac(`${node.name} ${name}`)} mtu ${formatMtuOf(port)}`
         node.setup.push(
           `ip link add ${device} up type bond ${options}`,

@@ -27,7 +27,8 @@ export function cableToBridges(lan: Subnet, findRouter: (host: DraftNode) => Dra
   for (const router of new Set([gateway!.node, ...hosts.map(({ node }) => findRouter(node))]))
     addBridge(router, lan.name)
   lan.segments = hosts.map(({ node, port }) => {
-    const [router, routerPort] = [findRouter(node), toBridgePort(node)]
+    const router = findRouter(node)
+    const routerPort = toBridgePort(node)
     router.setup.push(`ip link set ${routerPort} master ${lan.name}`)
     return [`${router.name}:${routerPort}`, `${node.name}:${port}`]
   })

@@ -16,7 +16,8 @@ export const provider: Feature = {
       [router!, 'swp50'],
       [node, 'eth1'],
     ])
-    const [inner, outer] = [members[0]!, members[1]!]
+    const inner = members[0]!
+    const outer = members[1]!
     for (const prefix of draft.selectVersions(['10.0.0.0/10', 'fd00::/16'])) {
       const version = getVersion(prefix)
       router!.routes.push(formatKernelRoute(toDefaultPrefix(version), [{ near: inner, far: outer }]))

@@ -13,7 +13,8 @@ export const vlan: Feature = {
       for (const member of link.members) addSubinterface(member, pickId(link))
     const lans = draft.lans.filter(({ members: [gateway] }) => gateway!.device === gateway!.port)
     for (const lan of draft.pickSome('VLAN-aware bridge', lans)) {
-      const [[gateway, ...hosts], id] = [lan.members, pickId(lan)]
+      const [gateway, ...hosts] = lan.members
+      const id = pickId(lan)
       const { node } = gateway!
       cableToBridges(lan, () => node)
       node.setup.push(`ip link set ${lan.name} type bridge vlan_filtering 1`)

@@ -123,7 +123,8 @@ class ConfigRowBuilder {
   }
 
   private countMoves(lines: readonly KeyedLine[]): Map<KeyedLine, number> {
-    const [previous, moves] = [this.orderBySection, new Map<KeyedLine, number>()]
+    const previous = this.orderBySection
+    const moves = new Map<KeyedLine, number>()
     this.orderBySection = new Map()
     for (const [section, members] of Map.groupBy(lines, (line) => line.section)) {
       const order = previous.get(section) ?? new LineOrder()

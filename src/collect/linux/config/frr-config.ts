@@ -52,7 +52,8 @@ function parseIndentedLines(output: string, outer: readonly string[]): ConfigLin
   const open: { indent: number; text: string }[] = []
   return output.split('\n').flatMap((line) => {
     if (IGNORED_LINE.test(line.trim())) return []
-    const [indent, text] = [line.search(/\S/), maskFrrLine(line.trim())]
+    const indent = line.search(/\S/)
+    const text = maskFrrLine(line.trim())
     while (open.length > 0 && open.at(-1)!.indent >= indent) open.pop()
     const context = [...outer, ...open.map((section) => section.text)]
     open.push({ indent, text })

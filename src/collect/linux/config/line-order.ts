@@ -49,7 +49,9 @@ function fillPositions(kept: readonly (number | undefined)[]): number[] {
   while (positions.length < kept.length) {
     let end = positions.length
     while (end < kept.length && kept[end] === undefined) end++
-    const [low, high, count] = [positions.at(-1) ?? 0, kept[end], end - positions.length]
+    const low = positions.at(-1) ?? 0
+    const high = kept[end]
+    const count = end - positions.length
     const step = high === undefined ? POSITION_STEP : Math.floor((high - low) / (count + 1))
     if (step === 0) return kept.map((_, i) => (i + 1) * POSITION_STEP)
     for (let i = 1; i <= count; i++) positions.push(low + i * step)

@@ -115,7 +115,8 @@ function addStatement(chain: NetfilterChain, text: string): void {
 
 function parseIptablesSave(output: string): NetfilterChain[] {
   const chains = new Map<string, NetfilterChain>()
-  let [family, table] = ['ip', '']
+  let family = 'ip'
+  let table = ''
   for (const line of output.split('\n')) {
     const [, name, policy, policyPackets] = /^:(\S+) (\S+) \[(\d+):/.exec(line) ?? []
     const [, packets, owner, text = ''] = /^\[(\d+):\d+\] -A (\S+) ?(.*)/.exec(line) ?? []

@@ -4,9 +4,11 @@ import type { DropCounters } from './drop-tracker.ts'
 /** Two polls of a configured qdisc, with room for their jitter. */
 const MIN_PERIOD_MS = 9000
 /** A burst must last over 30 s to touch this many periods. */
-const [LOSSY_PERIODS, CLEAN_PERIODS] = [5, 2]
+const LOSSY_PERIODS = 5
+const CLEAN_PERIODS = 2
 /** TCP fills any queue, but backs off long before it loses this share. The first is for each period. */
-const [MIN_PERIOD_SHARE, MIN_TOTAL_SHARE] = [0.01, 0.04]
+const MIN_PERIOD_SHARE = 0.01
+const MIN_TOTAL_SHARE = 0.04
 const MIN_DROPS = 10
 
 interface Period {

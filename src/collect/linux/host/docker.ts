@@ -92,7 +92,8 @@ function formatAddresses(attachment: JsonObject): string[] {
 
 /** Formats a port as `docker ps` does: `5432->5432/tcp`, or `5432/tcp` if it is not published. */
 function formatPort(port: JsonObject): string[] {
-  const [privatePort, publicPort] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
+  const privatePort = getNumber(port, 'PrivatePort')
+  const publicPort = getNumber(port, 'PublicPort')
   if (privatePort === undefined) return []
   const published = publicPort === undefined ? '' : `${publicPort}->`
   return [`${published}${privatePort}/${getString(port, 'Type') ?? 'tcp'}`]
@@ -127,7 +128,8 @@ const serviceTable = defineLinuxTable(dockerServiceTable, {
       const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
       const image = getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')
       const ports = getObjectList(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
-        const [targetPort, publicPort] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
+        const targetPort = getNumber(port, 'TargetPort')
+        const publicPort = getNumber(port, 'PublishedPort')
         if (targetPort === undefined) return []
         return [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]
       })

@@ -27,7 +27,8 @@ const failures = new Map<string, { readonly row: Row; readonly at: number }>()
 /** Call it for each neighbor entry that is read. */
 export function noteNeighborState(ipAddress: string, name: string, states: readonly string[]): void {
   if (!gateways.has(ipAddress) || states.includes('INCOMPLETE')) return
-  const [key, row] = [`${ipAddress} ${name}`, { ipAddress, interface: name, state: 'failed' }]
+  const key = `${ipAddress} ${name}`
+  const row = { ipAddress, interface: name, state: 'failed' }
   if (states.includes('FAILED')) failures.set(key, { row, at: performance.now() })
   else failures.delete(key)
 }

@@ -35,7 +35,8 @@ export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObj
   const group = getObjectList(object, 'group')
   if (group.length === 0) return [object]
   return group.map((member) => {
-    const [memberId, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]
+    const memberId = getNumber(member, 'id')
+    const weight = getNumber(member, 'weight')
     const resolved = memberId === undefined ? undefined : objects.get(memberId)
     return { ...(resolved ?? { id: memberId }), ...(weight === undefined ? {} : { weight }) }
   })

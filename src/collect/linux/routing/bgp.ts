@@ -253,7 +253,8 @@ function listMissingPolicies(peer: JsonObject): string[] {
  */
 function restoreDays(sinceReset: number | null, up: number): number | null {
   // A connection collision can cause a reset shortly after the session comes up.
-  const [daySeconds, marginSeconds] = [86_400, 60]
+  const daySeconds = 86_400
+  const marginSeconds = 60
   if (sinceReset === null) return null
   return sinceReset + daySeconds * Math.max(0, Math.ceil((up - marginSeconds - sinceReset) / daySeconds))
 }
@@ -293,10 +294,12 @@ const UPTIME_RESOLUTION_MS = 1000
 function createSessionDater(): (outputs: readonly (string | undefined)[]) => ChangeAges {
   let wasUp = new Map<string, boolean>()
   return ([output]) => {
-    const [previous, ages] = [wasUp, new Map<string, number>()]
+    const previous = wasUp
+    const ages = new Map<string, number>()
     wasUp = new Map()
     for (const { vrf, peerName, state, uptimeMs = 0 } of parseSessions(output)) {
-      const [key, isUp] = [formatRowKey(bgpTable, { vrf, peerName }), state === 'established']
+      const key = formatRowKey(bgpTable, { vrf, peerName })
+      const isUp = state === 'established'
       wasUp.set(key, isUp)
       if (previous.get(key) === !isUp && uptimeMs > UPTIME_RESOLUTION_MS)
         ages.set(key, uptimeMs - UPTIME_RESOLUTION_MS)

@@ -53,7 +53,8 @@ function parseProtocol({ name, routerId }: BirdResponse, protocol: string, text:
   return blocks
     .toSorted((a, b) => Number(isStub(a)) - Number(isStub(b)))
     .map((block) => {
-      const [port, type] = [block.split(' ', 2)[1]!, /^\tType: (\w+)/m.exec(block)?.[1] ?? '']
+      const port = block.split(' ', 2)[1]!
+      const type = /^\tType: (\w+)/m.exec(block)?.[1] ?? ''
       return toOspfRow(daemon, port, neighbors, {
         vrf: null,
         area: /^\tArea: (\S+)/m.exec(block)?.[1] ?? null,

@@ -78,7 +78,8 @@ function parseInterface(text: string, daemon: string, area: string, all: Map<str
     /^(\S+), State: (\w+), (\w+).*\s+Type: (\w+), Level: (\w+)/.exec(text) ?? []
   if (!name || !rawType || !level) throw unexpectedOutputError(daemon, 'an interface has no state or type')
   const neighbors = all.get(`${daemon} ${name}`) ?? []
-  const [type, passive] = [TYPES.get(rawType) ?? 'unknown', mode === 'Passive']
+  const type = TYPES.get(rawType) ?? 'unknown'
+  const passive = mode === 'Passive'
   const idleState =
     circuitState !== 'Up' ? 'Down' : type === 'Loopback' ? type : passive ? 'Passive' : 'No neighbor'
   return {

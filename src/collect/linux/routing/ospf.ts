@@ -64,7 +64,8 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
 
 /** FRR before 7.3 has the dead interval in milliseconds. Up to 7.0, both keys hold 1000 / seconds instead. */
 function getOspfv2Timers(item: JsonObject): Pick<OspfInterface, 'hello' | 'dead'> {
-  const [hello, dead] = [getNumber(item, 'timerMsecs'), getNumber(item, 'timerDeadMsecs')]
+  const hello = getNumber(item, 'timerMsecs')
+  const dead = getNumber(item, 'timerDeadMsecs')
   if (dead !== undefined && dead < 1000) return { hello: invertTimer(hello), dead: invertTimer(dead) }
   return { hello: toSeconds(hello), dead: getNumber(item, 'timerDeadSecs') ?? toSeconds(dead) }
 }
@@ -127,7 +128,8 @@ function parseOspfv3Interfaces(
 /** Lists the passive interfaces as `daemon interface`. The JSON of FRR 8.4 does not mark them. */
 function parsePassiveOspfv3Ports(config: string): Set<string> {
   const ports = new Set<string>()
-  let [daemon, port] = ['ospf6d', '']
+  let daemon = 'ospf6d'
+  let port = ''
   for (const line of config.split('\n')) {
     const [keyword, name = ''] = line.split(' ')
     if (keyword === 'pathspace') daemon = `${name}/ospf6d`
@@ -144,13 +146,12 @@ function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
     return Object.keys(byId).flatMap((id) => {
       const items = Array.isArray(byId[id]) ? getObjectList(byId, id) : [getObject(byId, id)]
       return items.flatMap((item) => {
-        const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
+        const name = getString(item, 'ifaceName')
+        const state = getString(item, 'nbrState')
         if (!name || !state) return []
         const address = getString(item, 'ifaceAddress') ?? null
-        const [area, localAddress] = [
-          parseAreaId(getString(item, 'areaId')),
-          getString(item, 'localIfaceAddress'),
-        ]
+        const area = parseAreaId(getString(item, 'areaId'))
+        const localAddress = getString(item, 'localIfaceAddress')
         return [
           { interfaceKey: `${daemon} ${name}`, id, address, state: stripRole(state), area, localAddress },
         ]
@@ -168,7 +169,8 @@ const OSPFV2_STATE_NAMES = new Map([
 function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((response) => {
     return getObjectValuedEntries(requireObject(response, ospfSources.neighbors6)).flatMap(([key, item]) => {
-      const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
+      const name = getString(item, 'interface')
+      const state = getString(item, 'neighborState')
       if (!name || !state) return []
       const interfaceKey = `${response.qualifyDaemon('ospf6d')} ${name}`
       const address = getString(item, 'linkLocalAddress') ?? null

@@ -25,7 +25,8 @@ export async function testProfiles(reader: SnmpReader, profiles: Profiles): Prom
   const mib = new MibReader(reader, AbortSignal.timeout(TIME_LIMIT_MS), new Map(), limits)
   const system = parseSystem(await mib.get(SYSTEM_SCALARS))
   const profile = new ProfileSet(profiles).select(system.objectId)
-  const [sensorRows, resourceRows] = [createSensorCatalog(profile), createResourceCatalog(profile)]
+  const sensorRows = createSensorCatalog(profile)
+  const resourceRows = createResourceCatalog(profile)
   const { reading, samples = [] } = await readSensors(mib, system, new CachedValue(), sensorRows)
   await resourceRows.discover(mib)
   const { cpuPercent, memoryPercent } = (await readResources(mib, resourceRows)) ?? {}

@@ -221,7 +221,8 @@ export class SnmpChannel {
       exchange.received = envelope
       if (!this.librarySocket.deliver(message, from)) finish({ kind: 'undecodable' })
     }
-    const [isDiscovery, isReport] = [sent?.usm?.engineId.length === 0, envelope.pdu === PDU.report]
+    const isDiscovery = sent?.usm?.engineId.length === 0
+    const isReport = envelope.pdu === PDU.report
     if (isDiscovery) {
       signs.isDiscovered = isReport && Boolean(envelope.usm?.engineId.length)
       if (signs.isDiscovered) void waitForKeyTurn().then(deliver)

@@ -49,7 +49,8 @@ export class ColumnWalk {
 }
 
 function isAfter(oid: string, other: string): boolean {
-  const [numbers, others] = [oid.split('.'), other.split('.')]
+  const numbers = oid.split('.')
+  const others = other.split('.')
   const at = numbers.findIndex((number, i) => number !== others[i])
   return at >= 0 && Number(numbers[at]) > Number(others[at] ?? -1)
 }

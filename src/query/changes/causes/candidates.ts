@@ -19,7 +19,8 @@ const FIRST_SYNC_MS = 5000
 /** Per host, table and layer: one link going down can remove thousands of routes. */
 const MAX_ROWS_PER_KIND = 200
 /** Beyond the first number of rows only causes are read, and beyond the second nothing is. */
-const [MAX_ROWS_WITH_EFFECTS, MAX_ROWS] = [2000, 5000]
+const MAX_ROWS_WITH_EFFECTS = 2000
+const MAX_ROWS = 5000
 /** Bounds the cost of a row that changes constantly. */
 const MAX_CHANGES_PER_ROW = 200
 

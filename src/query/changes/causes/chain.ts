@@ -117,7 +117,8 @@ export class CausalChain {
 
   includes(change: ParsedChange): boolean {
     if (this.isTrigger(change) || (this.isUnanswered && isObstacle(change))) return true
-    const [{ table, hostname }, layer] = [change, findLayer(change)]
+    const { table, hostname } = change
+    const layer = findLayer(change)
     if (table.name === 'config') return this.includesLine(change)
     if (layer === 'service' || layer === 'session') return this.isRouted
     if (
@@ -142,7 +143,8 @@ export class CausalChain {
   }
 
   private extend(change: ParsedChange): void {
-    const [{ table, hostname }, layer] = [change, findLayer(change)]
+    const { table, hostname } = change
+    const layer = findLayer(change)
     for (const port of listPorts(change)) this.addPort(port)
     for (const prefix of listPrefixes(change, PREFIX_FIELDS))
       this.prefixes.set(identifyPrefix(prefix), prefix)
@@ -180,7 +182,8 @@ const isProtocolTable = (name: string): boolean => PROTOCOL_TABLES.includes(getT
 
 /** True for a change that can stop packets. A new address, interface or ordinary route adds a way. */
 function isObstacle(change: ParsedChange): boolean {
-  const [{ table, before, after }, layer] = [change, findLayer(change)]
+  const { table, before, after } = change
+  const layer = findLayer(change)
   if (table.name === 'config' || ['route', 'host', 'probe'].includes(layer) || isAging(change)) return false
   if (before) return true
   return table.name === 'route'

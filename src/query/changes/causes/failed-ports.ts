@@ -20,7 +20,8 @@ export function indexCables(
   const lost = changes.flatMap(({ table, before }) => (table.name === 'lldp' && before) || [])
   const cables = new Map<string, string>()
   for (const neighbor of [...neighbors, ...lost]) {
-    const [near, far] = [formatPort(neighbor.hostname, neighbor.row.interface), findFarEnd(neighbor)]
+    const near = formatPort(neighbor.hostname, neighbor.row.interface)
+    const far = findFarEnd(neighbor)
     if (far !== undefined) cables.set(near, far).set(far, near)
   }
   // Without LLDP, the far end is the port of another node that was shut at the same moment.

@@ -41,7 +41,8 @@ function toKind({ change, layer, status }: RankedChange): string {
 function toRow(members: readonly RankedChange[]): CauseRow {
   const changes = members.map(({ change }) => change)
   const first = changes[0]!
-  const [hosts, subjects] = [changes.map(({ hostname }) => hostname), changes.map(formatRowName)]
+  const hosts = changes.map(({ hostname }) => hostname)
+  const subjects = changes.map(formatRowName)
   const summaries = changes
     .toSorted((a, b) => Number(a.after !== undefined) - Number(b.after !== undefined))
     .map((change) => summarizeChange(change))

@@ -224,7 +224,8 @@ function scoreChange(
         !incident.isOlder &&
         (isInChain || layer === 'service') &&
         isChangeToPort(change, layer, names, incident.ports)
-      const [isEarly, isOnOtherHost] = [leadMs > ONSET_MS, !isToFailedPort && !incident.hosts.has(hostname)]
+      const isEarly = leadMs > ONSET_MS
+      const isOnOtherHost = !isToFailedPort && !incident.hosts.has(hostname)
       const applies: Record<keyof typeof PENALTIES, boolean> = {
         failedPort: isToFailedPort,
         failedEntry: isRewritten && !isOnOtherHost && names.every((name) => incident.names.has(name)),

@@ -33,7 +33,8 @@ export class RowTimeline {
    */
   isRestoring(index: number, field: string | undefined): boolean {
     const durations = new Map<string | undefined, number>()
-    let [since, headStartMs] = [this.from, HEAD_START_MS]
+    let since = this.from
+    let headStartMs = HEAD_START_MS
     for (const { before, changed } of this.changes.slice(0, index + 1)) {
       const value = toValue(before?.row, field)
       const heldMs = Math.max(0, changed - since)

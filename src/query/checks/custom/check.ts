@@ -45,7 +45,8 @@ export const allCustomChecks: CheckDefinition = {
 
 function createTableTest({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table) {
   const patterns = splitHostPatterns(hosts)
-  const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
+  const evaluateWhere = compileConditions(where)
+  const evaluateMust = compileConditions(must)
   const checkRow = ({ row, agentTime }: StoredRow): TestFinding | [] => {
     const { verdict, field = '' } = evaluateMust(row)
     if (verdict === true) return []

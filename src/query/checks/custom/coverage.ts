@@ -51,7 +51,8 @@ async function measureCheck(
   const columns = [where, must]
     .flatMap(Object.entries)
     .map(([field, texts]) => new ColumnSurvey(field, texts))
-  let [read, rows] = [0, 0]
+  let read = 0
+  let rows = 0
   for await (const page of store.scan([table], [...hosts])) {
     if (read >= maxRows) return { name, hosts: hosts.size, rows, complete: false, problems }
     read += page.rows.length

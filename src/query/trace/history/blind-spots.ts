@@ -98,7 +98,9 @@ export class BlindSpots {
 
   /** @param polls times at which the servers are known to have watched the agents, in order */
   private listStarts(records: readonly StatusRecord[], index: number, polls: readonly number[]): BlindSpot[] {
-    const [previous, { ms, status }, next] = [records[index - 1], records[index]!, records[index + 1]]
+    const previous = records[index - 1]
+    const { ms, status } = records[index]!
+    const next = records[index + 1]
     if (!status) return []
     const findSyncEnd = (start: number) => {
       const syncs = [status.initialized, next?.status?.initialized ?? 0]
@@ -141,9 +143,10 @@ export class BlindSpots {
     const seenAt = at - delayMs
     if (delayMs > MAX_DELAY_MS) {
       const last = spots.at(-1)
-      if (last?.why === LATE && seenAt <= last.until && at >= last.from)
-        [last.from, last.until] = [Math.min(last.from, seenAt), Math.max(last.until, at)]
-      else spots.push({ from: seenAt, until: at, why: LATE })
+      if (last?.why === LATE && seenAt <= last.until && at >= last.from) {
+        last.from = Math.min(last.from, seenAt)
+        last.until = Math.max(last.until, at)
+      } else spots.push({ from: seenAt, until: at, why: LATE })
       return true
     }
     const aliveUntil = at + EVENT_UNCERTAINTY_MS

@@ -53,7 +53,8 @@ function toIntervalRecords(
   const usual = intervals.find(({ state }) => state === 'delivered')?.ports ?? new Set<string>()
   return intervals.map((interval, i) => {
     const { state, from, ports, pathCounts, droppedCounts, changes } = interval
-    const [next, edit] = [intervals[i + 1], edits.get(interval)]
+    const next = intervals[i + 1]
+    const edit = edits.get(interval)
     const end = next?.from ?? until
     const listPorts = (names: ReadonlySet<string>) =>
       state === 'changed' ? [...names].sort(naturalCompare).slice(0, MAX_PORTS) : []
@@ -172,7 +173,8 @@ export const traceHistoryHandler: QueryHandler = {
     if (skipped > 0) warnings.push(queryWarnings.create('edits-unsearched', { count: skipped }))
     const records = toIntervalRecords(replayed, edits)
     const verdict = toWorstVerdict(records)
-    const [from, to] = [String(args.source), String(args.target ?? args.ip ?? args.mac)]
+    const from = String(args.source)
+    const to = String(args.target ?? args.ip ?? args.mac)
     const outcome = { warnings, exit: EXIT_BY_VERDICT[verdict] }
     if (args.json !== true) return { text: formatIntervals(from, to, records), ...outcome }
     const content = { verdict, from, to, intervals: records }

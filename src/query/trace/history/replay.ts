@@ -134,7 +134,8 @@ class Replayer {
     const rows = new Set<string>()
     const toRowId = ({ hostname, table, key }: ReplayedChange) => `${hostname} ${table.name} ${key}`
     while (queue.nextTime < (step ? step.from + ORDERING_MS : Number.POSITIVE_INFINITY)) {
-      const [at, { changes, hosts }] = [queue.nextTime, queue.peek()]
+      const at = queue.nextTime
+      const { changes, hosts } = queue.peek()
       const isGapEdge = this.gapEdges.has(at)
       if (step && (isGapEdge || changes.some((change) => rows.has(toRowId(change))))) break
       queue.shift()

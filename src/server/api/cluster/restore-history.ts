@@ -45,7 +45,8 @@ export class HistoryRestore {
     await requireHistoryKeys(this.backups, identities)
     if (backups.length > 0 && this.backups.length === 0) this.emit(progressSteps.create('history-present'))
     for (const { directory, manifest } of this.backups) {
-      const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
+      const from = manifest.beginMs / 1000
+      const until = manifest.untilMs / 1000
       this.emit(progressSteps.create('history-found', { path: directory, from, until }))
     }
   }

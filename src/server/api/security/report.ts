@@ -108,7 +108,8 @@ function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForw
 }
 
 function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
-  const [old, unreachable] = [listServersWithoutReadAccess(poll.reports), listUnreachableMembers(poll)]
+  const old = listServersWithoutReadAccess(poll.reports)
+  const unreachable = listUnreachableMembers(poll)
   const { state = 'current', exposedTo: formerMembers = [] } = evaluateClusterKey(poll) ?? {}
   const unrestarted = poll.reports.filter(({ outdated }) => outdated?.length).map(({ ip }) => ip)
   return [

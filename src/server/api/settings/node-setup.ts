@@ -50,7 +50,8 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
     await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
     const { choice: enrollment } = await readEnrollmentSettings(await openLocalStore(deps))
     const created = Date.now()
-    const [name, until] = [`setup-${randomBytes(3).toString('hex')}`, created + forMs]
+    const name = `setup-${randomBytes(3).toString('hex')}`
+    const until = created + forMs
     const token = await createEnrollmentToken(deps, {
       name,
       created,

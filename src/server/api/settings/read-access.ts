@@ -33,7 +33,8 @@ export const listUnreachableMembers = (poll: ClusterPollResult): string[] =>
 
 /** Throws ApiError unless every server is known to enforce the setting. */
 export function requireReadAccessSupport(poll: ClusterPollResult): void {
-  const [old, unreachable] = [listServersWithoutReadAccess(poll.reports), listUnreachableMembers(poll)]
+  const old = listServersWithoutReadAccess(poll.reports)
+  const unreachable = listUnreachableMembers(poll)
   if (old.length > 0) throw new ApiError(apiErrors.create('upgrade-required', { servers: old }))
   if (unreachable.length > 0)
     throw new ApiError(apiErrors.create('read-access-unverified', { servers: unreachable }))

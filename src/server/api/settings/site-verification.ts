@@ -31,7 +31,8 @@ export async function pinServers(
   const identities = await Promise.allSettled(addresses.map(fetchIdentity))
   const reachable: SiteServer[] = []
   const servers = addresses.map((address, i) => {
-    const [identity, previous] = [identities[i]!, pinned.find((server) => server.address === address)]
+    const identity = identities[i]!
+    const previous = pinned.find((server) => server.address === address)
     if (identity.status === 'rejected') {
       if (previous) return previous
       const reason = describeConnectionError(identity.reason)

@@ -17,7 +17,8 @@ const MAX_PROBLEM_CHARS = 300
 /** Checks that logins can work with this provider, as far as that shows without a user. */
 export const checkProvider = (options: SsoOptions): Promise<void> =>
   withRefusal(options, async () => {
-    const [oidc, config] = [await loadOidc(), await discover(options)]
+    const oidc = await loadOidc()
+    const config = await discover(options)
     // Most providers authenticate the client before they look at the code.
     const grant = {
       code: 'netq-client-test',

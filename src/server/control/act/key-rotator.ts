@@ -153,7 +153,8 @@ export class KeyRotator {
   private async hasCredentials(service: Service, secrets: ClusterSecrets): Promise<boolean> {
     const { verified } = this
     const admin = await this.deps.local[service]()
-    const [known, now] = [verified.get(admin), this.deps.clock.monotonicNow()]
+    const known = verified.get(admin)
+    const now = this.deps.clock.monotonicNow()
     if (known?.secrets === secrets) {
       if (now < known.until) return true
       verified.set(admin, { secrets, until: now + VERIFY_INTERVAL_MS })

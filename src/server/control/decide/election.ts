@@ -238,7 +238,8 @@ function isRankedHigher(
   order: readonly string[],
 ): boolean {
   const rank = (r: ServerReport) => [...counters.map((name) => r.redis![name]), -order.indexOf(r.ip)]
-  const [x, y] = [rank(a), rank(b)]
+  const x = rank(a)
+  const y = rank(b)
   const i = x.findIndex((value, index) => value !== y[index])
   return i >= 0 && x[i]! > y[i]!
 }

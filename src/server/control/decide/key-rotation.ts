@@ -116,7 +116,8 @@ function findRotationBlocker(seen: Observations): ControllerReason | undefined {
   const { order, generation } = desired
   const reports = collectMemberReports(seen)
   for (const server of order) {
-    const [report, polled] = [reports.get(server), peers.get(server)]
+    const report = reports.get(server)
+    const polled = peers.get(server)
     if (!report && polled && 'report' in polled) return toReason('not-here-yet', { server })
     if (!report) return toReason('waiting-for-server', { server, why: getUnreachableReason(polled) })
     if (!report.clusterKey) return toReason('key-old-release', { server })

@@ -179,7 +179,8 @@ function parseFollowedMaster(
   info: RedisInfo,
   relay?: RelayLookup,
 ): Pick<RedisReport, 'follows' | 'isRelayed'> {
-  const [host, port] = [info.text('master_host'), info.number('master_port')]
+  const host = info.text('master_host')
+  const port = info.number('master_port')
   if (host === undefined) return {}
   if (host !== FENCED_MASTER_ADDRESS.ip || port === REDIS_PORT) return { follows: host }
   const follows = relay?.findMaster(port)
@@ -189,10 +190,8 @@ function parseFollowedMaster(
 function parseSyncProgress(info: RedisInfo): Pick<RedisReport, 'syncing' | 'syncedBytes' | 'receivedBytes'> {
   const receivedBytes = info.number('total_net_repl_input_bytes')
   if (info.text('master_sync_in_progress') !== '1') return { receivedBytes }
-  const [syncedBytes, totalBytes] = [
-    info.number('master_sync_read_bytes'),
-    info.number('master_sync_total_bytes'),
-  ]
+  const syncedBytes = info.number('master_sync_read_bytes')
+  const totalBytes = info.number('master_sync_total_bytes')
   return {
     syncing: totalBytes > 0 ? Math.floor((100 * syncedBytes) / totalBytes) : 0,
     syncedBytes,

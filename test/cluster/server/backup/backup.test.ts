@@ -247,7 +247,8 @@ describe('on a standalone server', () => {
     const directory = join(cluster.folder, 'others')
     mkdirSync(directory)
     const plain = gunzipSync(bytes)
-    const [set, get] = ['*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n']
+    const set = '*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n'
+    const get = '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n'
     const key = buildStoreKeys(readSecrets(server.paths)!.prefix).cluster
     const other = `*4\r\n$4\r\nHSET\r\n$${key.length}\r\n${key}\r\n$6\r\nformat\r\n$2\r\n99\r\n`
     const cases: [name: string, content: Buffer | string, message: RegExp][] = [

@@ -40,7 +40,8 @@ test('after the loss of all three disks, a restore brings back the state and `ar
     await lost.drain()
     const at = Date.now()
     await until('the history has all changes', async () => {
-      const [then, now] = [await showInterfaces(lost, 'ts02', at), await showInterfaces(lost, 'ts02')]
+      const then = await showInterfaces(lost, 'ts02', at)
+      const now = await showInterfaces(lost, 'ts02')
       expect(then).toEqual(now)
       expected.set(at, then)
       return lost.readHistoryEnd('ts02') > at

@@ -18,7 +18,8 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   let packets = 0
   fakeDevice.on('message', () => packets++)
   await once(fakeDevice, 'listening')
-  const [production, spare] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
+  const production = cluster.getServer('ts01')
+  const spare = cluster.getServer('ts02')
   spare.extras = ['netq-notifier', 'netq-poller']
   await cluster.start()
   const run = async (on: string, line: string, status = 0) => {

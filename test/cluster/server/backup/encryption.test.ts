@@ -82,7 +82,8 @@ test('with a recipient, new and earlier backups are encrypted, and are listed wi
 
 test('a backup that is killed leaves no plaintext among the backups', async () => {
   // A fake Redis that never loads holds the run at its verification.
-  const [bin, marker] = [join(cluster.folder, 'bin'), join(cluster.folder, 'verifying')]
+  const bin = join(cluster.folder, 'bin')
+  const marker = join(cluster.folder, 'verifying')
   mkdirSync(bin)
   writeFileSync(
     join(bin, 'setpriv'),

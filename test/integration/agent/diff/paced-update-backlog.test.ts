@@ -17,7 +17,8 @@ const createRow = ({ fields, keys }: Table, key: string) =>
 
 test('a link change overtakes most of 20,000 queued routes, which stay unreadable until delivered', async () => {
   const store = await startStore()
-  const [route, link] = [findTable('route')!, findTable('link')!]
+  const route = findTable('route')!
+  const link = findTable('link')!
   const keys = buildStoreKeys(store.secrets.prefix)
   let firstAgentRecord: Promise<Record<string, string>> | undefined
   const agent = createLabAgent({
@@ -63,7 +64,8 @@ test('spools each payload once and in table order, for any sequence of adds and 
   const step = fc.oneof(fc.tuple(fc.constantFrom('route', 'mac'), sizes), fc.nat(4))
   fc.assert(
     fc.property(fc.array(step), (steps) => {
-      const [added, spooled]: [string[], string[]] = [[], []]
+      const added: string[] = []
+      const spooled: string[] = []
       const backlog = new PacedUpdateBacklog((payload) => spooled.push(payload.slice(0, 10).trim()))
       for (const action of steps) {
         if (typeof action === 'number') backlog.onAcknowledged(action)

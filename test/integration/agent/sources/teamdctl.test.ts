@@ -7,7 +7,8 @@ import { createTempDir } from '../../../support/agent/helpers.ts'
 
 /** Uses stand-ins for SONiC's programs. `test/machines/kernel-daemons.test.ts` has a real teamd. */
 it("enters SONiC's teamd container once for all port channels", async () => {
-  const [host, container] = [createTempDir(), createTempDir()]
+  const host = createTempDir()
+  const container = createTempDir()
   const install = (path: string, script: string) =>
     writeFileSync(path, `#!/bin/sh\n${script}\n`, { mode: 0o755 })
   install(join(host, 'ip'), 'for n in 1 2 3; do echo "$n: PortChannel$n: <UP> mtu 9100"; done')

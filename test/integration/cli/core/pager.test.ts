@@ -58,10 +58,8 @@ it.each([
 it('colors failures red, unless NO_COLOR is set', async () => {
   lines = 4
   // Node disables colors when CI is set.
-  const [colored, plain] = [
-    openTerminal({ NO_COLOR: undefined, CI: undefined }),
-    openTerminal({ NO_COLOR: '1' }),
-  ]
+  const colored = openTerminal({ NO_COLOR: undefined, CI: undefined })
+  const plain = openTerminal({ NO_COLOR: '1' })
   await Promise.all([colored.exited, plain.exited])
   expect(colored.output).toContain('swp1         up\nswp2         \x1b[31mdown\x1b[0m\nswp3         up\n')
   expect(plain.output).toContain('swp2         down\n')

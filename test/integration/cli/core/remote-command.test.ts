@@ -179,7 +179,8 @@ describe('on a server', () => {
         sentence: expect.stringMatching(/^cts-auth on this server is not responding/),
       },
     ])
-    let [type, body] = [PROBLEM_CONTENT_TYPE, JSON.stringify(problem)]
+    let type = PROBLEM_CONTENT_TYPE
+    let body = JSON.stringify(problem)
     await startDaemon(ctsAuth(), (_recorded, response) => {
       response.writeHead(404, { 'content-type': type }).end(body)
     })

@@ -225,7 +225,8 @@ test('a restore in the middle of a step keeps the history since the backup', asy
 })
 
 test('takes a new baseline when the newest chunk of a table is corrupt, and retains the rest', async () => {
-  const [push, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
+  const push = await registerAgent('leaf01')
+  const other = await registerAgent('leaf02')
   await push(put(1500), put(1500, 'swp2'))
   await other(put(1400))
   const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)

@@ -8,7 +8,8 @@ import { expect, onTestFinished, test } from 'vitest'
 test('one demo holds the pid file, until it exits or is killed', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'pid-file-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  const [fakeDemo, pidFile] = [join(directory, 'fake-demo.mjs'), join(directory, 'state/demo.pid')]
+  const fakeDemo = join(directory, 'fake-demo.mjs')
+  const pidFile = join(directory, 'state/demo.pid')
   writeFileSync(
     fakeDemo,
     `import { claimPidFile } from '${join(import.meta.dirname, '../../../../lab/demo/pid-file.ts')}'

@@ -5,7 +5,8 @@ import { startStore } from '../../../support/redis.ts'
 test('a dump has as many entries as its length, although the notifier writes meanwhile', async () => {
   const store = await startStore()
   onTestFinished(store.stop)
-  const [{ admin, secrets }, notifier] = [store, await store.notifier()]
+  const { admin, secrets } = store
+  const notifier = await store.notifier()
   const write = (status: string) =>
     notifier.writeObservations([{ table: 'agent', host: 'leaf01', key: 'leaf01', row: { status } }])
   await write('Fresh')

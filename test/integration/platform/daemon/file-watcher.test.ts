@@ -13,7 +13,8 @@ afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 /** Returns a function that makes a change, and expects the watcher to fire. No sweep hides a miss here. */
 function watch(path: string) {
-  const [watcher, wake] = [new FileWatcher(path), vi.fn()]
+  const watcher = new FileWatcher(path)
+  const wake = vi.fn()
   onTestFinished(watcher.subscribe(wake))
   return async (change: () => void) => {
     watcher.arm()
@@ -34,7 +35,8 @@ test('fires when a file is created with its directories, written, replaced and d
 })
 
 test('fires when a renewal tool replaces a symlink in the middle of a chain', async () => {
-  const [installed, live] = [join(root, 'cert.pem'), join(root, 'live/cert.pem')]
+  const installed = join(root, 'cert.pem')
+  const live = join(root, 'live/cert.pem')
   for (const name of ['1.pem', '2.pem']) replaceFile(join(root, 'archive', name), name)
   mkdirSync(join(root, 'live'))
   symlinkSync('../archive/1.pem', live)

@@ -52,7 +52,8 @@ it('concurrent starts run a service once, and every supervisor finds it', async 
 })
 
 it('finds a service that was restarted while another supervisor waited for it to stop', async () => {
-  const [first, other] = [createTestSupervisor(), createTestSupervisor()]
+  const first = createTestSupervisor()
+  const other = createTestSupervisor()
   await first.start('redis')
   for (let times = 0; times < 10; times++) {
     const { pid: before } = (await first.running('redis'))!

@@ -24,7 +24,8 @@ afterEach(async () => {
 it('cts-auth serves on socket-activated sockets and does not remove them', async () => {
   if (!existsSync(activate)) skip('needs systemd-socket-activate (systemd)')
   const [address] = freshAddresses()
-  const [socket, admin] = [join(root, 's'), join(root, 'a')]
+  const socket = join(root, 's')
+  const admin = join(root, 'a')
   const passed = ['NETQ_ROOT', 'NETQ_ADDRESS', 'NETQ_TEST_RUN', 'TMPDIR', 'PATH'].flatMap((name) => [
     '-E',
     name,

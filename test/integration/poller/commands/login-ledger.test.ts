@@ -13,7 +13,8 @@ import { startStore } from '../../../support/redis.ts'
 
 // Real Redis, and one gate for each run of a poller. The logins are fakes.
 
-const [KEY, CREDENTIAL] = ['poller-key', 'tacacs 1']
+const KEY = 'poller-key'
+const CREDENTIAL = 'tacacs 1'
 let store: Awaited<ReturnType<typeof startStore>>
 let sent: number
 
@@ -112,7 +113,8 @@ test('the count ends with a success, after 15 minutes, or with the credential', 
 })
 
 test('a success leaves a refusal that may have followed it', async () => {
-  const [first, second] = [await startPoller(), await startPoller()]
+  const first = await startPoller()
+  const second = await startPoller()
   await first.logIn(async () => {
     const [{ at }] = await readAttempts()
     await expect.poll(() => Date.now()).toBeGreaterThan(at)
@@ -123,7 +125,8 @@ test('a success leaves a refusal that may have followed it', async () => {
 })
 
 test('the logins of a dead poller count as refused, and leave one for its successor', async () => {
-  const [dead, successor] = [await startPoller(), await startPoller()]
+  const dead = await startPoller()
+  const successor = await startPoller()
   const { promise: ended, resolve: end } = Promise.withResolvers<void>()
   const logins = Array.from({ length: 4 }, () => dead.logIn(() => ended, 'accepted'))
   await expect.poll(() => sent).toBe(3)

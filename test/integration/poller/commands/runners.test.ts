@@ -363,7 +363,8 @@ describe('privileged mode in eAPI', () => {
   )
 
   test('is tried with a wrong secret on three devices at most', async () => {
-    const [replay, login] = [await startDevice('s3cond'), { ...REPLAY_LOGIN, enable: 'wrong' }]
+    const replay = await startDevice('s3cond')
+    const login = { ...REPLAY_LOGIN, enable: 'wrong' }
     for (let i = 0; i < 5; i++)
       expect(await open(replay, { login }).run(B)).toEqual([failed('enable secret')])
     expect(replay.commands.filter((command) => command === 'enable')).toHaveLength(3)

@@ -18,7 +18,8 @@ import { startStore } from '../../../support/redis.ts'
 const SECRET = 's'.repeat(43)
 const DIGEST = createHash('sha1').update(SECRET).digest('hex')
 const CREDENTIAL = deriveReadCredential(DIGEST, 'leaf01')
-const [NODE, STRANGER] = ['10.0.0.11', '10.0.0.99']
+const NODE = '10.0.0.11'
+const STRANGER = '10.0.0.99'
 /** What the heartbeats of each release contain. */
 const INFO = {
   f0105f5: {},

@@ -95,7 +95,8 @@ describe('access', () => {
   it('compresses only for a client that accepts gzip', async () => {
     const get = (coding: string) =>
       openRest(server.address, '/metrics', { token: 'metrics', headers: { 'accept-encoding': coding } })
-    const [compressed, plain] = [await get('br, gzip'), await get('gzip;q=0')]
+    const compressed = await get('br, gzip')
+    const plain = await get('gzip;q=0')
     expect([compressed, plain].map(({ headers }) => headers['content-encoding'])).toEqual(['gzip', undefined])
     expect(gunzipSync(await buffer(compressed))).toEqual(await buffer(plain))
   })

@@ -56,7 +56,8 @@ test('a worker streams a large result between other queries, and fails it if the
   const worker = new QueryWorker(location, log)
   onTestFinished(() => worker.close())
   const query = buildQuery('ip-routes', { json: true })
-  const [first, second] = [await worker.execute(query), await worker.execute(query)]
+  const first = await worker.execute(query)
+  const second = await worker.execute(query)
   expect(JSON.parse((await Array.fromAsync(first.chunks!)).join('')).route).toHaveLength(100)
   worker.close()
   await expect(Array.fromAsync(second.chunks!)).rejects.toThrow('the query worker stopped')

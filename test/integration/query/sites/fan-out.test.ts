@@ -149,7 +149,8 @@ test('a server with another identity is sent nothing, and a reissued certificate
 })
 
 test('a silent server is passed over once, and the connection to the next is kept', async () => {
-  const [silent, alive] = [await startFakeServer(() => {}), await startFakeServer(reply(PASSED))]
+  const silent = await startFakeServer(() => {})
+  const alive = await startFakeServer(reply(PASSED))
   const fanOut = createFanOut([silent, alive], {}, 1)
   expect(toJson(await fanOut.show(CHECK)).sites[1].server).toBe(alive.address)
   // With that short delay, a starved test would ask both servers each time.

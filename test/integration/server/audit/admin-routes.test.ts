@@ -17,7 +17,8 @@ import type { CallerResolver } from '../../../../src/server/auth/caller-resolver
 import { until } from '../../../support/until.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'audit-'))
-const [adminSocket, publicSocket] = [join(directory, 'admin'), join(directory, 'public')]
+const adminSocket = join(directory, 'admin')
+const publicSocket = join(directory, 'public')
 const api = fastify({ forceCloseConnections: true })
 const adminServer = createServer((incoming, response) => api.routing(incoming, response))
 let recorded: object[]

@@ -16,7 +16,8 @@ import { readAuditLog, readLimitsWithAuditDays } from '../../../../src/store/rea
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
+const HOUR_MS = 3_600_000
+const DAY_MS = 86_400_000
 const log = { debug() {}, info() {}, warning() {}, error() {} }
 const command = { user: 'alice', source: 'local', action: 'netq config ts backup' } as const
 const change: AuditEvent = { ...command, result: 'succeeded' }

@@ -186,7 +186,8 @@ describe('a login', () => {
 
   it('needs the state and the cookie of the same start, once and in time', async () => {
     const { provider, first, authorize, finish } = await setUp()
-    const [mine, other] = [await authorize(), await authorize()]
+    const mine = await authorize()
+    const other = await authorize()
     const invalid = refusal(/did not start in this browser/)
     expect(await finish({ query: mine.query })).toEqual(invalid)
     expect(await finish({ ...mine, pending: other.pending })).toEqual(invalid)
@@ -203,7 +204,8 @@ describe('a login', () => {
 
   it("reports the provider's refusal, and a response from another issuer", async () => {
     const { authorize, finish } = await setUp()
-    const [denied, mixed] = [await authorize(), await authorize()]
+    const denied = await authorize()
+    const mixed = await authorize()
     const query = denied.query.replace(/code=[^&]*/, 'error=access_denied&error_description=a%1Bb')
     expect(await finish({ ...denied, query })).toEqual(refusal(/answered access_denied \(a[ -~\ufffd]+b\)/))
     expect(await finish({ ...mixed, query: `${mixed.query}&iss=other` })).toEqual(refusal(/"iss"/))
@@ -287,7 +289,8 @@ describe('a session', () => {
     ['deleted', () => undefined],
   ])('ends when the setting is %s, and so does a pending login', async (_, change) => {
     const { store, first, logIn, authorize, finish } = await setUp()
-    const [{ session }, callback] = [await logIn(), await authorize()]
+    const { session } = await logIn()
+    const callback = await authorize()
     store.setting = change(store.setting)
     expect(await first.lookUp(session)).toEqual({ ended: 'reconfigured' })
     await expect(first.authorizeChange(session, 'operator')).rejects.toMatchObject({
@@ -298,7 +301,8 @@ describe('a session', () => {
 
   it('ends at logout, and after its lifetime', async () => {
     const { first, logIn } = await setUp({ lifetimeMs: 300_000 })
-    const [one, other] = [await logIn(), await logIn()]
+    const one = await logIn()
+    const other = await logIn()
     await first.logOut(one.session)
     expect(await first.lookUp(one.session)).toEqual({})
     expect(first.loginEvents).toMatchObject([{ action: 'console logout', arguments: { subject: 'id-1' } }])
@@ -334,7 +338,8 @@ describe('the setting', () => {
   })
 
   it('keeps the secret only for the same provider and client', () => {
-    const [previous, request] = [parseSsoOptions(REQUEST, undefined), { ...REQUEST, secret: undefined }]
+    const previous = parseSsoOptions(REQUEST, undefined)
+    const request = { ...REQUEST, secret: undefined }
     expect(parseSsoOptions(request, previous).secret).toBe(SECRET)
     for (const change of [{ issuer: 'https://other.example.net' }, { clientId: 'other' }])
       expect(() => parseSsoOptions({ ...request, ...change }, previous)).toThrow(/give the client secret/)

@@ -45,7 +45,8 @@ async function decrypt(content: Buffer, ...keys: AgeKey[]): Promise<Buffer> {
 test.each([1, CHUNK_BYTES, 5 * CHUNK_BYTES + 1])(
   "Debian's age and netq decrypt each other's files of %i bytes",
   async (bytes) => {
-    const [content, path] = [randomBytes(bytes), join(directory, String(bytes))]
+    const content = randomBytes(bytes)
+    const path = join(directory, String(bytes))
     writeFileSync(path, content)
     await encryptFile(path, `${path}.age`, [alice.recipient, bob.recipient])
     for (const key of [alice, bob]) expect(decryptWithAge(`${path}.age`, key).equals(content)).toBe(true)
@@ -84,7 +85,8 @@ test('a public key with any one character mistyped is refused', () => {
 test('earlier safety copies are encrypted, after an interrupted attempt too, and no link is followed', async () => {
   const paths = resolvePaths(join(directory, 'server'))
   const archive = join(paths.archive, 'redis_1')
-  const [name, link] = [formatBackupName('master', 2000), formatBackupName('master', 1000)]
+  const name = formatBackupName('master', 2000)
+  const link = formatBackupName('master', 1000)
   mkdirSync(archive, { recursive: true })
   writeFileSync(join(archive, name), 'secrets')
   writeFileSync(join(archive, `${name}.age.new`), 'partial')

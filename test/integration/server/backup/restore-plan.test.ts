@@ -146,7 +146,8 @@ describe.each(['data', 'settings', 'drill'] as const)('a restore of %s', (mode) 
       for (const { write } of SAMPLES) await write(side === 'here' ? store : backup, side)
     const actions = new Map((await plan(mode)).map(({ name, action }) => [name, action]))
     await restore(mode)
-    const [actual, planned] = [{}, {}] as Record<string, Side[]>[]
+    const actual: Record<string, Side[]> = {}
+    const planned: Record<string, Side[]> = {}
     for (const { item, label, read } of SAMPLES) {
       // In a drill, no device has a poller.
       if (label === 'd:assignments' && mode === 'drill') continue
@@ -253,7 +254,9 @@ describe('settings', () => {
 describe('a node of the backup', () => {
   const readStatus = async (laterMs = 0) => {
     const reader = await store.reader()
-    const [[agent], health, now] = [await reader.agents(), await reader.health(), Date.now() + laterMs]
+    const [agent] = await reader.agents()
+    const health = await reader.health()
+    const now = Date.now() + laterMs
     return evaluateLiveness(agent!, { ...health, markerTime: now }, now).status
   }
   const saveNode = async (fields: object) => {

@@ -45,7 +45,8 @@ async function connectHost(n: number, canProbe = true) {
 }
 
 test('delivers an assignment only while probes are on, only when it changes, and only to new agents', async () => {
-  const [host, older] = [await connectHost(1), await connectHost(2, false)]
+  const host = await connectHost(1)
+  const older = await connectHost(2, false)
   const reader = await store.reader()
   await assigner.poll()
   expect(await host.beat('off')).toBe('')
@@ -94,7 +95,8 @@ test('an agent cannot turn probes on or assign targets', async () => {
 })
 
 test('neither assigns probes to a polled device nor aims any at it', async () => {
-  const [host, device] = [await connectHost(1), await connectHost(2, false)]
+  const host = await connectHost(1)
+  const device = await connectHost(2, false)
   await connectHost(3)
   await store.admin.hset(buildStoreKeys(store.secrets.prefix).devices, 'h2', '{}')
   await setProbes(true)

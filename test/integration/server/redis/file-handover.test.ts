@@ -79,7 +79,8 @@ test.each([0, 1, 2])('completes a handover that was interrupted after %i directo
 
 test('follows no link and waits for no pipe', async () => {
   const outside = join(paths.root, 'outside')
-  const [ofNetqd, ofRoot] = [join(outside, 'of-netqd'), join(outside, 'of-root')]
+  const ofNetqd = join(outside, 'of-netqd')
+  const ofRoot = join(outside, 'of-root')
   mkdirSync(outside)
   for (const path of [ofNetqd, ofRoot]) writeFileSync(path, '', { mode: 0o600 })
   for (const path of [outside, ofNetqd]) chownSync(path, NETQD, NETQD)

@@ -31,7 +31,8 @@ import { startStore } from '../../../support/redis.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 import { until } from '../../../support/until.ts'
 
-const [FIRST, SECOND] = ['appendonly.aof.1.incr.aof', 'appendonly.aof.2.incr.aof']
+const FIRST = 'appendonly.aof.1.incr.aof'
+const SECOND = 'appendonly.aof.2.incr.aof'
 const VERSION = { epoch: 3, marker: 7 }
 const command = (...words: string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`

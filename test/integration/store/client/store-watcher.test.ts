@@ -24,7 +24,8 @@ afterEach(async () => {
 
 /** Watches one key without a loop, so that no sweep hides a missing notification. */
 async function watch(key: string) {
-  const [trigger, wake] = [watcher.watch(() => [key]), vi.fn()]
+  const trigger = watcher.watch(() => [key])
+  const wake = vi.fn()
   trigger.subscribe(wake)
   // The first connection fires every trigger.
   await expect.poll(() => wake).toHaveBeenCalled()

@@ -91,7 +91,8 @@ test("the reply to a hello lists the store's ten most recent previous cluster ID
 
 describe('hostname ownership', () => {
   test('the first secret owns the name however long its agent is silent, and is not stored in clear', async () => {
-    const [owner, other] = [newAgent(), newAgent()]
+    const owner = newAgent()
+    const other = newAgent()
     expect(await hello('leaf01', owner)).toBe('OK 0')
     await makeSilent('leaf01')
     expect(await hello('leaf01', other)).toBe('NOTADMITTED')
@@ -109,7 +110,9 @@ describe('hostname ownership', () => {
   })
 
   test('the first rejected agent stays listed as pending for as long as it retries', async () => {
-    const [owner, other, third] = [newAgent(), newAgent(), newAgent()]
+    const owner = newAgent()
+    const other = newAgent()
+    const third = newAgent()
     await hello('leaf01', owner)
     await hello('leaf01', other)
     await hello('leaf01', third)
@@ -129,8 +132,10 @@ describe('hostname ownership', () => {
   })
 
   test('an approved agent continues the sequence, and the previous owner can no longer write', async () => {
-    const [owner, other] = [newAgent(), newAgent()]
-    const [session, next] = [newId(), newId()]
+    const owner = newAgent()
+    const other = newAgent()
+    const session = newId()
+    const next = newId()
     await hello('leaf01', owner, session)
     expect(await push('leaf01', session, 0, 'swp1')).toBe('OK 1')
     expect(await hello('leaf01', other, next)).toBe('NOTADMITTED')
@@ -147,7 +152,9 @@ describe('hostname ownership', () => {
   })
 
   test('an agent approved by fingerprint is admitted even if another one asked first', async () => {
-    const [owner, rogue, intended] = [newAgent(), newAgent(), newAgent()]
+    const owner = newAgent()
+    const rogue = newAgent()
+    const intended = newAgent()
     await hello('leaf01', owner)
     await hello('leaf01', rogue)
     await hello('leaf01', intended)
@@ -158,7 +165,8 @@ describe('hostname ownership', () => {
   })
 
   test('a new host can be pre-approved, and decommissioning revokes that', async () => {
-    const [fresh, other] = [newAgent(), newAgent()]
+    const fresh = newAgent()
+    const other = newAgent()
     await setMode('approve')
     await accept('leaf09', hashSecret(fresh).slice(0, 16))
     expect(await store.admin.smembers(keys.hosts)).toEqual([])
@@ -177,7 +185,8 @@ describe('hostname ownership', () => {
   })
 
   test('decommissioning frees the name', async () => {
-    const [owner, other] = [newAgent(), newAgent()]
+    const owner = newAgent()
+    const other = newAgent()
     await hello('leaf01', owner)
     await hello('leaf01', other)
     await makeSilent('leaf01')
@@ -188,7 +197,9 @@ describe('hostname ownership', () => {
   })
 
   test('a restore does not return a name to its previous owner', async () => {
-    const [previous, owner, removed] = [newAgent(), newAgent(), newAgent()]
+    const previous = newAgent()
+    const owner = newAgent()
+    const removed = newAgent()
     await hello('leaf01', owner)
     const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
     await call('begin', 'id1')
@@ -213,7 +224,8 @@ describe('hostname ownership', () => {
   })
 
   test('neither a network client nor a service can change ownership', async () => {
-    const [owner, other] = [newAgent(), newAgent()]
+    const owner = newAgent()
+    const other = newAgent()
     await hello('leaf01', owner)
     await hello('leaf01', other)
     const notifier = await store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
@@ -240,7 +252,8 @@ describe('agents of build f0105f5', () => {
   })
 
   test("can take over a silent host's name from each other, which an agent with a secret cannot", async () => {
-    const [first, second] = [oldAgent(), oldAgent()]
+    const first = oldAgent()
+    const second = oldAgent()
     await hello('leaf01', first)
     expect(await hello('leaf01', second)).toBe('NAMEINUSE')
     await makeSilent('leaf01')
@@ -249,7 +262,8 @@ describe('agents of build f0105f5', () => {
   })
 
   test.each(['token', 'approve'])('cannot take over a silent name by themselves in %s mode', async (mode) => {
-    const [first, second] = [oldAgent(), oldAgent()]
+    const first = oldAgent()
+    const second = oldAgent()
     await hello('cumulus', first)
     await setMode(mode)
     await makeSilent('cumulus')
@@ -261,7 +275,8 @@ describe('agents of build f0105f5', () => {
   })
 
   test('can be approved to replace an agent with a secret, and can add a secret later', async () => {
-    const [owner, old] = [newAgent(), oldAgent()]
+    const owner = newAgent()
+    const old = oldAgent()
     await hello('leaf01', owner)
     expect(await hello('leaf01', old)).toBe('NAMEINUSE')
     expect(await listPending()).toMatchObject([{ hostname: 'leaf01' }])
@@ -274,7 +289,9 @@ describe('agents of build f0105f5', () => {
 
 describe('enrollment', () => {
   test('in approve mode, new hosts are listed as pending and existing hosts are unaffected', async () => {
-    const [known, old, fresh] = [newAgent(), oldAgent(), newAgent()]
+    const known = newAgent()
+    const old = oldAgent()
+    const fresh = newAgent()
     await hello('leaf01', known)
     await hello('leaf02', old)
     await setMode('approve')

@@ -11,7 +11,8 @@ import { startStore } from '../../../support/redis.ts'
 
 test('an agent retries the TLS port when its handshake is cut off, as by a promotion', async () => {
   const store = await startStore()
-  const [host, port] = [freshAddresses()[0]!, toTlsPort(REDIS_PORT)]
+  const host = freshAddresses()[0]!
+  const port = toTlsPort(REDIS_PORT)
   let connections = 0
   const proxy = createServer((socket) => {
     if (connections++ === 0) socket.destroy()
@@ -45,7 +46,8 @@ test('an agent does not try TLS on the clear-text port of a Redis that rejects c
 
 test('an agent reaches a Redis that starts just after it has refused the TLS port', async () => {
   const store = await startStore()
-  const [host, port] = [freshAddresses()[0]!, toTlsPort(REDIS_PORT)]
+  const host = freshAddresses()[0]!
+  const port = toTlsPort(REDIS_PORT)
   const proxy = createServer((socket) =>
     pipeline(socket, connect({ host: store.address!, port }), socket, () => {}),
   )

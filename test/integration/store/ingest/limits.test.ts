@@ -169,11 +169,9 @@ test("decommissioning resets a host's usage", async () => {
 
 test('large full syncs end one at a time, without blocking other batches', async () => {
   await tend('rows=250000')
-  const [large, larger, small] = [
-    await createAgent('leaf01'),
-    await createAgent('leaf02'),
-    await createAgent('leaf03'),
-  ]
+  const large = await createAgent('leaf01')
+  const larger = await createAgent('leaf02')
+  const small = await createAgent('leaf03')
   const rows = (nth: number) => Array.from({ length: 1000 }, (_, i) => put(`${nth}.${i}`))
   const del = [batchLineEncoders.beginSync('example'), batchLineEncoders.endSync('example')]
   for (let nth = 0; nth < 150; nth++) await large(rows(nth))

@@ -225,7 +225,8 @@ function pairWithPrevious(lines: readonly string[], before: readonly string[]): 
 }
 
 test('a malformed row is reported and does not hide other rows', async () => {
-  const [bad, good] = [await createAgent(), await createAgent()]
+  const bad = await createAgent()
+  const good = await createAgent()
   const texts = [
     '{"mtu":}',
     '{"mtu":NaN}',

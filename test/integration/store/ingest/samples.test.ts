@@ -104,7 +104,8 @@ describe('interface counters', () => {
   })
 
   test('are gone once the agent deletes them, or the stream no longer has them', async () => {
-    const [stopped, trimmed] = [await createAgent(), await createAgent()]
+    const stopped = await createAgent()
+    const trimmed = await createAgent()
     for (const agent of [stopped, trimmed]) await agent.count(0, { swp1: {} })
     await stopped.send('interfaces', 1, '')
     expect(await stopped.read('interfaces')).toBeUndefined()

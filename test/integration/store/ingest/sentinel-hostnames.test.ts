@@ -12,7 +12,8 @@ import { connect } from '../../../support/connection.ts'
 import { until } from '../../../support/until.ts'
 
 /** `localhost` is the only name that resolves everywhere, so the master avoids the standard port. */
-const [MASTER, PORT] = ['127.0.0.1', 16_391]
+const MASTER = '127.0.0.1'
+const PORT = 16_391
 
 function startRedis(lines: readonly string[], ...args: string[]): void {
   const directory = createTempDir()

@@ -185,7 +185,8 @@ test('indexes a large table in the background, and then follows its changes with
 test('stays exact while the table changes during indexing and concurrent queries', async () => {
   const index = new KeyIndex()
   for (let i = 0; i < 5; i++) await push('busy', putRoutes(1000 * i, 1000))
-  let [moved, isDone] = [0, false]
+  let moved = 0
+  let isDone = false
   const write = async () => {
     for (; !isDone; moved++)
       await push('busy', [`D\troute\t${toKey('route', buildRoute(moved))}`, ...putRoutes(5000 + moved, 1)])
@@ -227,7 +228,8 @@ test.each([
 test('drops an index that was built from a change which a resync discards', async () => {
   const index = new KeyIndex()
   await push('ahead', putRoutes(0, 1000))
-  const [original, moved] = [buildRoute(1), buildRoute(1, 'red')]
+  const original = buildRoute(1)
+  const moved = buildRoute(1, 'red')
   const state = handle.keys.state('route', 'ahead')
   // The change arrives after the index has read the log, and just before it scans the table.
   let isScanned = false

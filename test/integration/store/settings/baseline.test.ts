@@ -14,7 +14,8 @@ beforeEach(async () => {
 afterEach(() => store.stop())
 
 const toEdit = (basedOn: string, rows: Record<string, string>) => ({ basedOn, rows: Object.entries(rows) })
-const [FIRST, SECOND] = ['{"n":1}', '{"n":2}']
+const FIRST = '{"n":1}'
+const SECOND = '{"n":2}'
 const connectAsNotifier = () => store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
 const readRows = async () => Object.fromEntries(await (await store.reader()).baseline())
 const readLog = async () => (await store.notifier()).log.readAfter('0-0', 10)

@@ -67,7 +67,8 @@ const addRestricted = (text: string, limits: object, stored = limits) => {
 }
 
 test('release 0.1.0 cannot find a restricted token, and cannot store it without its restrictions', async () => {
-  const [text, stripped] = [generateApiToken(), generateApiToken()]
+  const text = generateApiToken()
+  const stripped = generateApiToken()
   const reader = await asReader()
   await addRestricted(text, { scopes: ['check'] })
   expect(await readApiToken(reader, text)).toMatchObject({ scopes: ['check'] })
@@ -78,7 +79,8 @@ test('release 0.1.0 cannot find a restricted token, and cannot store it without 
 })
 
 test('a new token replaces an expired one of the same name', async () => {
-  const [expired, current] = [generateApiToken(), generateApiToken()]
+  const expired = generateApiToken()
+  const current = generateApiToken()
   await addRestricted(expired, { until: 8 })
   expect(await edit(add('limited', current))).toBe('OK')
   expect(await readNamedRecords(await asReader(), apiTokenSetting)).toMatchObject([{ created: 7 }])
@@ -144,7 +146,8 @@ test('neither a network client nor a service can create a token', async () => {
 })
 
 test('a restore neither revives nor removes tokens', async () => {
-  const [old, current] = [generateApiToken(), generateApiToken()]
+  const old = generateApiToken()
+  const current = generateApiToken()
   const restore = async () => {
     const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
     await call('begin', 'id1')

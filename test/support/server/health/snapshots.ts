@@ -9,7 +9,9 @@ import type {
 
 /** The current time in these tests: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
-export const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
+export const A = '10.0.0.5'
+export const B = '10.0.0.6'
+export const C = '10.0.0.7'
 
 const common = { loading: false, diskOk: true, offset: 1234, epoch: 7, markerTime: NOW - 800, applied: 99 }
 

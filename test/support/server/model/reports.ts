@@ -9,7 +9,10 @@ import { unreachableReasons } from '../../../../src/contracts/messages/unreachab
 import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
 import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 
-export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
+export const A = '10.0.0.5'
+export const B = '10.0.0.6'
+export const C = '10.0.0.7'
+export const D = '10.0.0.8'
 export const ORDER: readonly string[] = [A, B, C]
 export const CLUSTER = 'cluster'
 

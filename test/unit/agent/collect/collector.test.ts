@@ -319,7 +319,8 @@ it('treats errors that differ only by a timestamp as identical', async () => {
 
 it('polls sources with the same trigger together, even if one is slow', async () => {
   const programs = new Programs()
-  const [slow, fast] = [programs.write('slow', 'sleep 0.15; echo a 1'), programs.write('fast', 'echo b 1')]
+  const slow = programs.write('slow', 'sleep 0.15; echo a 1')
+  const fast = programs.write('fast', 'echo b 1')
   const table: LinuxTableDefinition = {
     ...sampleTable('both', [slow]),
     sources: [slow, fast].map((path) => ({ kind: 'exec', argv: [path], triggers: ['route'] })),
@@ -384,7 +385,8 @@ it('does not replay queued events after a newer dump', async () => {
 
 it("polls immediately on an event from a daemon's socket, also after the daemon restarts", async () => {
   const directory = createTempDir()
-  const [socket, pidFile] = [join(directory, 'socket'), join(directory, 'pid')]
+  const socket = join(directory, 'socket')
+  const pidFile = join(directory, 'pid')
   writeFileSync(pidFile, '1')
   let body = 'one 1'
   const open: ServerResponse[] = []

@@ -104,7 +104,8 @@ it('starts no script whose program is not installed', async () => {
 })
 
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
-  const [pid, abortController] = [join(createTempDir(), 'pid'), new AbortController()]
+  const pid = join(createTempDir(), 'pid')
+  const abortController = new AbortController()
   const argv = ['setsid', '--fork', 'sh', '-c', `echo $$ > ${pid}; echo there; exec sleep 1000`]
   const result = await execCommand({ argv }, 60_000, abortController.signal, {
     write: () => abortController.abort(),

@@ -89,7 +89,8 @@ it('for arbitrary names, lines are well formed and replaying them reproduces the
 })
 
 it('sends a flag only with the rows that have it', () => {
-  const [differ, flagged] = [new RowDiffer(), { ...table, flags: ['sticky'] }]
+  const differ = new RowDiffer()
+  const flagged = { ...table, flags: ['sticky'] }
   differ.full(table, [row('a', 1), row('b', 2)])
   expect(differ.changes(flagged, [row('a', 1), { ...row('b', 2), sticky: true }])).toEqual([
     'P\tport\tb\t{"name":"b","size":2,"sticky":true}',

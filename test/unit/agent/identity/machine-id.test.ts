@@ -36,7 +36,8 @@ it.each([
     { ...uuid('03000200-0400-0500-0006-000700080009'), ...nic('eth0', 2, '02:00:00:00:00:02') },
   ],
 ])('machines cloned from one image get different IDs from %s', (_, firstFiles, secondFiles) => {
-  const [first, second] = [createMachine(firstFiles), createMachine(secondFiles)]
+  const first = createMachine(firstFiles)
+  const second = createMachine(secondFiles)
   expect(deriveId(first)).not.toBe(deriveId(second))
   expect(deriveId(first)).toBe(deriveId(first))
   // Agents on the same machine get different IDs.

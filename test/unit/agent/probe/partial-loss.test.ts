@@ -5,7 +5,8 @@ import { type AgentOptions, type FakePath, SimulatedAgent, SimulatedClock } from
 
 /** The figures in src/agent/probe/README.md are printed with `NETQ_LOSS_TRIALS=100`. */
 const TRIALS = Number(process.env.NETQ_LOSS_TRIALS ?? 10)
-const [MINUTE, HOUR] = [60_000, 3_600_000]
+const MINUTE = 60_000
+const HOUR = 3_600_000
 /** The agents have learned their paths by then. */
 const START = 30_000
 
@@ -16,7 +17,8 @@ interface Scenario extends AgentOptions {
 }
 
 function start({ agents: length = 1, pairs, createPath, ...options }: Scenario, seed = 0) {
-  const [clock, random] = [new SimulatedClock(), new Random(seed)]
+  const clock = new SimulatedClock()
+  const random = new Random(seed)
   const path = createPath(random)
   const agents = Array.from({ length }, () => new SimulatedAgent(clock, random, pairs, path, options))
   return { clock, agents, hasFailed: () => agents.some((agent) => agent.hasFailed) }
@@ -45,7 +47,8 @@ const lose =
 
 /** A token bucket at the target of pair 0, which also loses 2.5 s of packets every minute. */
 const limit = (perSecond: number, burst: number) => (): FakePath => {
-  let [tokens, last] = [burst, 0]
+  let tokens = burst
+  let last = 0
   return (pair, now) => {
     if (pair > 0) return true
     if (now % MINUTE > MINUTE - 2500) return false

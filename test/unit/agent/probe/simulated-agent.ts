@@ -18,7 +18,8 @@ export interface AgentOptions {
   readonly kind?: 'host' | 'loopback'
 }
 
-const [STEP_MS, TIMEOUT_MS] = [10, 1000]
+const STEP_MS = 10
+const TIMEOUT_MS = 1000
 
 /** Runs callbacks in the order of a simulated time. */
 export class SimulatedClock {

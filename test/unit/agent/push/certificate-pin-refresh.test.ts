@@ -6,9 +6,13 @@ import { refreshCertificatePins } from '../../../../src/agent/push/certificate-p
 import { PinnedServerCertificates } from '../../../../src/http/pinned-certificates.ts'
 import type { RedisDialer } from '../../../../src/store/ingest/dial.ts'
 
-const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
+const A = '10.0.0.5'
+const B = '10.0.0.6'
+const C = '10.0.0.7'
 const fingerprint = (pair: string) => Array.from({ length: 32 }, () => pair).join(':')
-const [OLD, NEW, OTHER] = [fingerprint('0A'), fingerprint('0B'), fingerprint('0C')]
+const OLD = fingerprint('0A')
+const NEW = fingerprint('0B')
+const OTHER = fingerprint('0C')
 
 let directory: string
 let certificates: PinnedServerCertificates

@@ -27,7 +27,8 @@ function createSampler() {
   }
 }
 
-const [CLIENT, ROW] = ['10.0.0.1:40000 10.0.1.2:5432', 'connect 10.0.0.1 10.0.1.2 5432']
+const CLIENT = '10.0.0.1:40000 10.0.1.2:5432'
+const ROW = 'connect 10.0.0.1 10.0.1.2 5432'
 
 test('reports steady use, and keeps it for as long again, up to an hour', async () => {
   const sample = createSampler()

@@ -10,7 +10,8 @@ import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
 async function startDaemon(handler?: RequestListener) {
   const directory = mkdtempSync(join(tmpdir(), 'socket-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  const [socket, pidFile] = [join(directory, 'socket'), join(directory, 'pid')]
+  const socket = join(directory, 'socket')
+  const pidFile = join(directory, 'pid')
   if (handler) {
     const server = createServer(handler).listen(socket)
     onTestFinished(() => {

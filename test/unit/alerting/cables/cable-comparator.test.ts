@@ -159,7 +159,8 @@ describe('loss', () => {
   test('of large frames is not repaired by small ones', () => {
     const { comparator } = startNormal()
     const send = (large: number, lost: number) => {
-      const [sent, arrived] = [100 + large, 100 + large - lost]
+      const sent = 100 + large
+      const arrived = 100 + large - lost
       comparator.compare(
         comparator.lastTick + 1,
         { counts: [sent, 7000 + 9000 * large, 0, 0, 0, 0, 0], errorMs: 2 },

@@ -25,7 +25,8 @@ test('times that an earlier release has left in the future become the present, a
 
 test('what followed an outage has its true time again after a step back into that outage', () => {
   const clock = new AlertClock()
-  const [morning, errorMs] = [NOW + 10 * 3_600_000, 7_200_000]
+  const morning = NOW + 10 * 3_600_000
+  const errorMs = 7_200_000
   for (const time of [NOW, morning, morning + 4000]) clock.follow(time)
   let record = toRecord(NOW - 9000, morning + 3000)
   for (const time of [morning + 4000 - errorMs, morning + 4000])

@@ -137,7 +137,8 @@ describe('overlapping faults', () => {
   })
 
   test('a second fault on a lost path is critical only once the first is repaired', async () => {
-    const [first, second] = ['withdraw leaf03', 'blackhole leaf01 leaf03']
+    const first = 'withdraw leaf03'
+    const second = 'blackhole leaf01 leaf03'
     const scenario = await (await (await Scenario.start()).keep(30, first)).keep(30, first, second)
     expect(scenario.pages).toEqual([
       expect.stringMatching(/^CRITICAL/),
@@ -149,7 +150,9 @@ describe('overlapping faults', () => {
   })
 
   test('it escalates also while the older alert goes on for another fault', async () => {
-    const [first, other, second] = ['withdraw leaf03', 'withdraw leaf04', 'blackhole leaf01 leaf03']
+    const first = 'withdraw leaf03'
+    const other = 'withdraw leaf04'
+    const second = 'blackhole leaf01 leaf03'
     const scenario = await (await (await Scenario.start()).keep(30, first, other)).keep(
       30,
       first,
@@ -161,7 +164,8 @@ describe('overlapping faults', () => {
   })
 
   test('two faults on one path that are repaired together do not escalate', async () => {
-    const [first, second] = ['withdraw leaf03', 'blackhole leaf01 leaf03']
+    const first = 'withdraw leaf03'
+    const second = 'blackhole leaf01 leaf03'
     const scenario = await (await (await Scenario.start()).keep(30, first)).keep(30, first, second)
     await (await scenario.keep(1, second)).keep(60)
     expect([scenario.pages.length, scenario.open]).toEqual([2, []])

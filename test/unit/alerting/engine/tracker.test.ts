@@ -742,10 +742,8 @@ describe('grouping', () => {
   })
 
   test('a probe that stays unanswered after the repair pages by itself', () => {
-    const [drop, probe] = [
-      lostPath('drop', 'spine01', 'exit01', 'leaf03'),
-      lostPath('probe', 'exit01', 'exit01', 'leaf03'),
-    ]
+    const drop = lostPath('drop', 'spine01', 'exit01', 'leaf03')
+    const probe = lostPath('probe', 'exit01', 'exit01', 'leaf03')
     probe.diagnosis.isUnanswered = true
     expect(new Simulation().raise(drop, probe).run(60).clear(drop).run(20).outline).toEqual([
       'firing 1',

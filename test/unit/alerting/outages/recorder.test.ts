@@ -211,14 +211,13 @@ const HANDOVER_SEED = 228
 test.each([...new Set([HANDOVER_SEED, ...sample('sequences of outages', SEEDS, countRuns(30))])])(
   'each lost pair is in an outage, and a healthy second in none: seed %i',
   async (seed) => {
-    const [random, scenario] = [new Random(seed), await start()]
+    const random = new Random(seed)
+    const scenario = await start()
     const states = []
     let faults = []
     for (let step = 0; step < 8; step++) {
-      const [kind, node] = [
-        random.pick(['cut', 'session', 'blackhole', 'filter', 'withdraw']),
-        random.pick(NODES),
-      ]
+      const kind = random.pick(['cut', 'session', 'blackhole', 'filter', 'withdraw'])
+      const node = random.pick(NODES)
       const other = random.pick(
         ['cut', 'session'].includes(kind) ? listPeers(node) : LEAVES.filter((leaf) => leaf !== node),
       )

@@ -9,7 +9,8 @@ import { VERSION } from '../../../../src/version.ts'
 const commands = buildCommands(tables)
 
 async function netq(line: string): Promise<{ status: number; out: string; err: string }> {
-  const [output, io] = [{ out: '', err: '' }, { confirm: async () => undefined }]
+  const output = { out: '', err: '' }
+  const io = { confirm: async () => undefined }
   const status = await runCommandLine(
     line.split(' '),
     { NETQ_ROOT: '/nonexistent' },

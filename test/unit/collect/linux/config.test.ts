@@ -11,7 +11,8 @@ const ruleset = (...rules: string[]) =>
 
 /** Returns a function that polls the table, and lists the operation and key of each change. */
 function createPoller() {
-  const [table, differ] = [createLinuxConfigTables()[0]!, new RowDiffer()]
+  const table = createLinuxConfigTables()[0]!
+  const differ = new RowDiffer()
   return ({ frr = '', sysctls = '', nftables = '' }) =>
     differ
       .changes(table, table.parse([frr, sysctls, nftables, '', '', '']))
@@ -40,7 +41,9 @@ describe('an edit', () => {
 
   it('that inserts, moves or repeats a filter rule is one change, and a counter is none', () => {
     const poll = createPoller()
-    const [a, b, c] = ['tcp dport 1 accept', 'tcp dport 2 accept', 'counter packets 1 bytes 9 drop']
+    const a = 'tcp dport 1 accept'
+    const b = 'tcp dport 2 accept'
+    const c = 'counter packets 1 bytes 9 drop'
     poll({ nftables: ruleset(b, c) })
     expect(poll({ nftables: ruleset(a, b, c) })).toEqual([`P nftables chain inet fw input ${a}`])
     expect(poll({ nftables: ruleset(a, b, c.replace('1', '2')) })).toEqual([])

@@ -12,7 +12,8 @@ const formatFields = (rows: readonly Row[], ...fields: string[]) =>
   rows.map((row) => fields.map((field) => String(row[field])).join(' | '))
 
 describe('OSPF', () => {
-  const [interfaces, neighbors] = [frrFixture('ospf-interfaces'), frrFixture('ospf-neighbors')]
+  const interfaces = frrFixture('ospf-interfaces')
+  const neighbors = frrFixture('ospf-neighbors')
   const instance = (text: string, number: number) => text.replace('{', `{\n  "ospfInstance":${number},`)
 
   it('parses every ospfd instance, even on a shared interface', () => {

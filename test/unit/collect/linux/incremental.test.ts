@@ -20,7 +20,8 @@ const kernelEvent = (
 ): KernelEvent => ({ kind, op, item })
 const applyEvent = (items: readonly JsonObject[], event: KernelEvent) =>
   linuxRouteTable.incremental!.applyEvent(items, event)
-const [a, b] = [via('192.0.2.1'), via('192.0.2.2')]
+const a = via('192.0.2.1')
+const b = via('192.0.2.2')
 
 it('adds, replaces and removes a route without affecting its siblings', () => {
   expect(applyEvent([], kernelEvent('added', a))).toEqual([a])

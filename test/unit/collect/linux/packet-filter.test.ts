@@ -45,7 +45,8 @@ it('a chain is listed if it reaches a drop through a verdict map, unless its tab
 /** Polls every 5 s with 1,000 more packets, of which these are dropped. Returns each `lossPercent`. */
 function measureLoss(drops: readonly number[], qdisc = 'tbf 8001: dev swp1 root', filters = '') {
   const table = createLinuxPacketFilterTable()
-  let [offered, dropped] = [0, 0]
+  let offered = 0
+  let dropped = 0
   return [0, ...drops].map((count, i) => {
     offered += 1000
     dropped += count

@@ -63,7 +63,8 @@ describe('all tables', () => {
     const triggers = new Map<string, string>()
     const all = linuxTables.flatMap(({ sources }) => sources)
     for (const source of all) {
-      const [command, own] = [toSourceKey(source), source.triggers]
+      const command = toSourceKey(source)
+      const own = source.triggers
       expect(triggers.get(command) ?? String(own)).toBe(String(own))
       triggers.set(command, String(own))
     }

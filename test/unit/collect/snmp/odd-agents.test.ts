@@ -20,7 +20,8 @@ import {
   text,
 } from '../../../support/snmp-objects.ts'
 
-const [MASK, MAC] = ['255.255.255.0', hex('020000000001')]
+const MASK = '255.255.255.0'
+const MAC = hex('020000000001')
 
 async function fails(check: string, ...devices): Promise<boolean> {
   const network = new FakeNetwork()

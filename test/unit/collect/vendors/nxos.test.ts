@@ -12,7 +12,8 @@ async function poll(outputs: Record<string, object | string>) {
   )
   const session = new CommandSession(nxosVendor, new RecordedRunner(Object.fromEntries(commands)))
   const { signal } = new AbortController()
-  const [state, rest] = [await session.poll('state', signal), await session.poll('tables', signal)]
+  const state = await session.poll('state', signal)
+  const rest = await session.poll('tables', signal)
   const get = (name: string) => [...state.tables, ...rest.tables].find(([one]) => one.name === name)![1]
   const rows = (name: string) => {
     const reading = get(name)

@@ -89,7 +89,8 @@ function createCountingDb(first = 1): HistoryDb {
 }
 
 test('backfill duplicates no change when the chunk boundaries of the peer differ', async () => {
-  const [corrupt, other] = [createCountingDb(), createCountingDb(100)]
+  const corrupt = createCountingDb()
+  const other = createCountingDb(100)
   const changes = readChanges(corrupt, 2000)
   corruptChunk(corrupt, listClosedChunks(corrupt)[1]!.id)
   runScrub(corrupt)
@@ -98,7 +99,8 @@ test('backfill duplicates no change when the chunk boundaries of the peer differ
 })
 
 test('backfill records a range that the peer finds corrupt during the transfer', async () => {
-  const [other, empty] = [createCountingDb(), createCountingDb(2000)]
+  const other = createCountingDb()
+  const empty = createCountingDb(2000)
   empty.metadata.setStartTime(2000)
   await backfillFrom(empty, other, 2000, 1, () => {
     if (other.metadata.readCorruptRanges().length === 0) corruptChunk(other, listClosedChunks(other)[1]!.id)

@@ -32,7 +32,8 @@ test('applying the changes of a range to its first state yields its last state',
       const db = new HistoryDb(':memory:')
       const states = recordSteps(db, steps)
       const [first, second] = [a, b].map((n) => n % states.length).sort((x, y) => x - y)
-      const [[from, before], [to, after]] = [states[first!]!, states[second!]!]
+      const [from, before] = states[first!]!
+      const [to, after] = states[second!]!
       const changes: RowTransition[] = []
       for (const host of HOSTS)
         forEachTransition(db, host, TABLES, { from, to }, (change) => changes.push(change))

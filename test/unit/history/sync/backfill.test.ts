@@ -15,7 +15,8 @@ test('restores every missed state and change from a peer', async () => {
   await fc.assert(
     fc.asyncProperty(scenario, async ([steps, a, b, maxBytes]) => {
       const [left = 0, back = 0] = [a, b].map((n) => n % (steps.length + 1)).sort((x, y) => x - y)
-      const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
+      const complete = new HistoryDb(':memory:')
+      const incomplete = new HistoryDb(':memory:')
       const states = recordSteps(complete, steps)
       const end = states.at(-1)![0]
       complete.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
@@ -67,7 +68,8 @@ test('a gap that is filled in parts keeps every change outside what is still mis
 })
 
 test('restores agent records without overwriting local ones', async () => {
-  const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
+  const complete = new HistoryDb(':memory:')
+  const incomplete = new HistoryDb(':memory:')
   complete.metadata.setStartTime(0)
   complete.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 3000 })
   for (let ms = 1; ms <= 1200; ms++) complete.agents.add('leaf01', ms, `{"n":${ms}}`)

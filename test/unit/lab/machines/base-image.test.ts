@@ -14,7 +14,8 @@ test.each([
   ['fails', 'exit 1', /^debootstrap could not build .* from http\S+:\nRetrieving/],
 ])('reports a debootstrap that %s, and leaves no files', (_, line, why) => {
   const folder = createTempDir()
-  const [cache, programs] = [join(folder, 'cache'), join(folder, 'bin')]
+  const cache = join(folder, 'cache')
+  const programs = join(folder, 'bin')
   mkdirSync(programs)
   writeFileSync(join(programs, 'debootstrap'), `#!/bin/sh\necho Retrieving InRelease\n${line}\n`)
   chmodSync(join(programs, 'debootstrap'), 0o755)

@@ -14,7 +14,10 @@ import {
 } from '../../../../lab/random/score/rules.ts'
 import { RunTally } from '../../../../lab/random/score/tally.ts'
 
-const [R1, H1, H2, GATEWAY] = ['10.1.0.1', '10.8.0.2', '10.8.0.3', '10.8.0.1']
+const R1 = '10.1.0.1'
+const H1 = '10.8.0.2'
+const H2 = '10.8.0.3'
+const GATEWAY = '10.8.0.1'
 const facts = {
   nodes: [
     { name: 'r1', hasAgent: true, endpoints: [R1], otherAddresses: [GATEWAY] },

@@ -24,7 +24,8 @@ const parseUrl = async (url: string) =>
 
 test('puts the link in the field that each receiver has for it', async () => {
   const event = withConsoleLink(EVENT, await parseUrl('https://netq.example.net/'))
-  const [notification, url] = [{ event, filter: 'default' }, 'https://netq.example.net/alerts/7']
+  const notification = { event, filter: 'default' }
+  const url = 'https://netq.example.net/alerts/7'
   expect(formatSlackText([notification], undefined)).toContain(`<${url}|Open in netq>`)
   expect(toPagerDutyEvent(notification)).toMatchObject({ client_url: url, links: [{ href: url }] })
   expect(toFiringAlert(event, 1).generatorURL).toBe(url)

@@ -48,7 +48,8 @@ describe('the pages of the engine', () => {
     const create = (isAdvertised: boolean) => {
       const network = overlay()
       for (const i of [1, 2]) {
-        const [leaf, vtepIp] = [`leaf0${i}`, `10.0.0.1${i}`]
+        const leaf = `leaf0${i}`
+        const vtepIp = `10.0.0.1${i}`
         const remoteVteps = isAdvertised ? [`10.0.0.1${3 - i}`] : []
         const session = { vrf: 'default', peerName: 'swp51' }
         const families = { sentFamilies: ['l2VpnEvpn'], receivedFamilies: ['l2VpnEvpn'] }

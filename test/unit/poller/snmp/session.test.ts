@@ -50,7 +50,8 @@ afterEach(() => vi.useRealTimers())
 describe('polls', () => {
   it('reads each table in one scope, links first', async () => {
     const device = new PolledDevice(SWITCH)
-    const [state, rest] = [await device.poll('state'), await device.poll('tables')]
+    const state = await device.poll('state')
+    const rest = await device.poll('tables')
     expect(state).toMatchObject({ systemName: 'leaf01', uptimeMs: 5_000_000 })
     expect([...state.tables.keys()].map(({ name }) => name)).toEqual(['link', 'port', 'bgp', 'ospf'])
     expect([...rest.tables.keys()].filter((one) => state.tables.has(one))).toEqual([])
@@ -211,7 +212,8 @@ describe('faults', () => {
   })
 
   it('settles when it is aborted', async () => {
-    const [device, controller] = [new PolledDevice(SWITCH), new AbortController()]
+    const device = new PolledDevice(SWITCH)
+    const controller = new AbortController()
     device.reader.faults.set(`${M}.15`, 'hang')
     const poll = device.poll('state', controller.signal)
     await vi.waitUntil(() => device.reader.requested.includes(`${M}.15.2.0`))
@@ -265,7 +267,8 @@ describe('faults', () => {
         if (reading.state !== 'read') return reading.state === 'unreadable' ? [reading.reason] : []
         return reading.rows.filter((row) => {
           const isValid = one.fields.every((field) => {
-            const [value, type] = [row[field], getFieldType(one, field)]
+            const value = row[field]
+            const type = getFieldType(one, field)
             if (value === null) return true
             if (type === 'integer') return Number.isSafeInteger(value)
             if (type === 'boolean') return typeof value === 'boolean'

@@ -35,7 +35,8 @@ async function diff(table: string, before?: Row, after?: Row, others = {}) {
     ...others,
   })
   const run = (args: object) => history.query({ question: 'diff', args: { 'text-time': '5m', ...args } })
-  const [text, json] = [await run({}), await run({ json: true })]
+  const text = await run({})
+  const json = await run({ json: true })
   expect(json.exit).toBe(text.exit)
   const flags = JSON.parse(json.body).differences.map(({ measurement }: Row) => measurement)
   return { exit: text.exit, flags, text: text.body }

@@ -432,7 +432,8 @@ describe('errors are problem documents', () => {
 
 describe('concurrent requests', () => {
   it('run four at a time, and those over the per-token limit get 503', async () => {
-    let [running, maxRunning] = [0, 0]
+    let running = 0
+    let maxRunning = 0
     let release = () => {}
     const released = new Promise<void>((resolve) => {
       release = resolve

@@ -161,7 +161,8 @@ it('merges the changes for a slow reader into one event', async () => {
     const body = JSON.stringify(long(++runCount))
     return { status: 200, type: 'application/json', body }
   }
-  const [watches, quick] = [new QueryWatchManager(), new Set<number>()]
+  const watches = new QueryWatchManager()
+  const quick = new Set<number>()
   watches.start(
     { clientId: 'slow', response, runQuery: runQuery, isAllowed: async () => true, log: createLog('netqd') },
     await runQuery(),

@@ -233,7 +233,8 @@ describe('trace', () => {
     run('trace', { ...args, ...more }, samples, reader)
 
   test('adds the errors of the ports on its paths, and changes nothing else', async () => {
-    const [plain, withErrors] = [await trace({}), await trace(buildSamples(time))]
+    const plain = await trace({})
+    const withErrors = await trace(buildSamples(time))
     expect(withErrors.exit).toBe(0)
     expect(withErrors.body).toBe(`${plain.body}
 Errors and drops on these paths:

@@ -15,7 +15,8 @@ import { selectCases, testAtScale } from '../../../support/thorough.ts'
 /** A quadratic scan of either value would take minutes. */
 const long = `${'.'.repeat(500_000)}x`
 const buildList = (letter: string) => Array.from({ length: 100_000 }, (_, i) => `${letter}${i}`)
-const [list, other] = [buildList('a'), buildList('b')]
+const list = buildList('a')
+const other = buildList('b')
 
 /** Returns CPU time in ms. Wall time is unreliable on a busy machine. */
 async function measureCpuMs(work: () => unknown): Promise<number> {
@@ -151,7 +152,8 @@ it.each(
       })),
   ),
 )('event generation stays fast with huge $name rows', async ({ fields, happening: buildEvent }) => {
-  const [before, after] = [rowsWith(fields, list), rowsWith(fields, other)]
+  const before = rowsWith(fields, list)
+  const after = rowsWith(fields, other)
   const cost = await measureCpuMs(() => {
     for (const [i, row] of before.entries()) buildEvent({ hostname: 'rogue', before: row, after: after[i]! })
   })

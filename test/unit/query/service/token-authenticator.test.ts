@@ -63,7 +63,8 @@ it('a stream needs the scope of its query, and ends when its token expires', asy
 })
 
 it('a token with an end is refused while it is dated in the future', async () => {
-  const [created, until] = [Date.now() + 86_400_000, Date.now() + 2 * 86_400_000]
+  const created = Date.now() + 86_400_000
+  const until = Date.now() + 2 * 86_400_000
   limits = { created, until }
   expect(JSON.parse((await get('bgp')).body).detail).toContain("a server's clock is or was wrong")
   for (limits of [{ created }, { created: Date.now() + 60_000, until }])

@@ -41,9 +41,12 @@ export async function tracePaths(...request: Parameters<typeof trace>) {
 export function leafSpine(): FakeNetwork {
   const network = new FakeNetwork()
   for (const i of [1, 2]) {
-    const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
+    const leaf = `leaf0${i}`
+    const server = `server0${i}`
+    const subnet = `10.1.${i}`
     network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
-    const [port, nic] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
+    const port = network.link(leaf, 'swp1')
+    const nic = network.link(server, 'eth1', { type: 'eth' })
     network.address(leaf, 'swp1', `${subnet}.1/24`).address(server, 'eth1', `${subnet}.101/24`)
     network.neighbor(leaf, 'swp1', `${subnet}.101`, nic).neighbor(server, 'eth1', `${subnet}.1`, port)
     network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
@@ -67,7 +70,8 @@ export function leafSpine(): FakeNetwork {
 export function overlay(): FakeNetwork {
   const network = leafSpine()
   for (const i of [1, 2]) {
-    const [leaf, server] = [`leaf0${i}`, `server0${i}`]
+    const leaf = `leaf0${i}`
+    const server = `server0${i}`
     const other = 3 - i
     network.drop('address', ({ row }) => [`10.1.${i}.1/24`, `10.1.${i}.101/24`].includes(String(row.address)))
     network.drop('route', ({ hostname }) => hostname === server)
@@ -108,7 +112,8 @@ export function wideLeafSpine(spineCount: number): FakeNetwork {
     ({ hostname, row }) => hostname === 'leaf01' && row.prefix === prefix,
   )
   const uplinks = Array.from({ length: spineCount }, (_, i) => {
-    const [spine, port] = [`spine${String(i + 1).padStart(2, '0')}`, `swp${51 + i}`]
+    const spine = `spine${String(i + 1).padStart(2, '0')}`
+    const port = `swp${51 + i}`
     if (i >= 2) {
       network.node(spine).routed('leaf01', port, spine, 'swp1').routed('leaf02', port, spine, 'swp2')
       network.route(spine, prefix, [`${linkLocal('leaf02', port)}: swp2`])

@@ -95,7 +95,8 @@ test.each(selectCases(CASES))(
         )
         const recorded = new RecordedNetwork(network)
         try {
-          const [times, broken] = [[BEGIN + 1], [] as typeof rows]
+          const times = [BEGIN + 1]
+          const broken = [] as typeof rows
           const current = new Map<object, Row>()
           for (const { pick, fault, repairs, afterMs } of changes) {
             const at = times.at(-1)! + afterMs
@@ -106,7 +107,8 @@ test.each(selectCases(CASES))(
             const faults = FAULTS[table]!(row)
             const fields = repaired ? {} : faults[fault % (faults.length + 1)]
             if (!repaired) broken.push(target)
-            const [before, after] = [current.get(target) ?? row, { ...row, ...fields }]
+            const before = current.get(target) ?? row
+            const after = { ...row, ...fields }
             // The type of a route is part of its key.
             if (!fields || before.type !== after.type) recorded.remove(at, hostname, table, before)
             if (fields) recorded.put(at, hostname, table, after)

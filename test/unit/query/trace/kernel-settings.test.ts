@@ -3,7 +3,8 @@ import type { Row } from '../../../../src/tables/core/table.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { getMac, leafSpine, overlay, trace, traceJson } from './helpers.ts'
 
-const [FAR, PEER] = ['10.1.2.101', '172.16.10.102']
+const FAR = '10.1.2.101'
+const PEER = '172.16.10.102'
 const SPINES = ['spine01', 'spine02']
 
 /** Returns the distinct ends of the paths, and the exit status. */

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { getMac, overlay, trace, tracePaths } from './helpers.ts'
 
-const [NEAR, FAR] = ['172.16.10.101', '172.16.10.102']
+const NEAR = '172.16.10.101'
+const FAR = '172.16.10.102'
 
 it('does not start at the destination when the source is silent', async () => {
   expect((await trace(overlay().silent('server01'), FAR, NEAR)).exit).toBe(2)

@@ -4,7 +4,8 @@ import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { twoSites } from '../../../support/query/tunnel-network.ts'
 import { leafSpine, overlay, traceJson } from './helpers.ts'
 
-const [SOURCE, TARGET] = ['10.1.1.101', '10.1.2.101']
+const SOURCE = '10.1.1.101'
+const TARGET = '10.1.2.101'
 const UNDECIDED = 'limit rate 5/second'
 
 /** Lists the distinct outcomes of a packet and its reply. */

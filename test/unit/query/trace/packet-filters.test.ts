@@ -3,7 +3,8 @@ import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { leafSpine, overlay, trace, traceJson } from './helpers.ts'
 
-const [SOURCE, TARGET] = ['10.1.1.101', '10.1.2.101']
+const SOURCE = '10.1.1.101'
+const TARGET = '10.1.2.101'
 const HTTPS = { 'dst-port': '443' }
 
 /** Returns the outcome of the first path through a leaf that has these rules in its forward chain. */

@@ -291,7 +291,8 @@ describe('bridges', () => {
     const network = overlay()
     const gateway = '00:00:5e:00:01:0a'
     for (const i of [1, 2]) {
-      const [leaf, other] = [`leaf0${i}`, `10.0.0.1${3 - i}`]
+      const leaf = `leaf0${i}`
+      const other = `10.0.0.1${3 - i}`
       network.link(leaf, 'red', { type: 'vrf', vrf: 'red' })
       network.link(leaf, 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'], vrf: 'red' })
       network.link(leaf, 'vlan10-v0', { type: 'macvlan', parent: 'vlan10', macAddress: gateway, vrf: 'red' })

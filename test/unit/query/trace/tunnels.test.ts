@@ -166,7 +166,8 @@ describe('a provider without an agent', () => {
 })
 
 describe('a container', () => {
-  const [IP, MAC] = ['172.18.0.2', '02:42:ac:12:00:02']
+  const IP = '172.18.0.2'
+  const MAC = '02:42:ac:12:00:02'
   /** Both hosts use the same addresses. */
   function createHosts(): FakeNetwork {
     const network = new FakeNetwork()

@@ -34,7 +34,8 @@ it.each([
   ['em1.0', '169.254.0.2/24', false],
   ['em1.0', '10.7.0.2/24', true],
 ])('the address of %s, %s, is reached only if it is not internal', async (name, address, isReached) => {
-  const [network, ip] = [createVendorFabric(), address.split('/')[0]!]
+  const network = createVendorFabric()
+  const ip = address.split('/')[0]!
   network.link('leaf3', name, { type: 'vlan' })
   network.address('leaf3', name, address)
   network.route('leaf3', `${ip}/32`, [name], { type: 'local' }).route('spine', `${ip}/32`, ['via 10.9.3.2'])

@@ -7,7 +7,10 @@ import { createCluster } from './simulator/operations.ts'
 import { ADDRESSES, THREE, type World } from './simulator/world.ts'
 
 const [A, B, C] = ADDRESSES
-const [REDIS, TLS, PEER, SENTINEL] = [6379, 6380, 9001, 26379]
+const REDIS = 6379
+const TLS = 6380
+const PEER = 9001
+const SENTINEL = 26379
 const SEEDS = [1, 2, 3]
 /** A blocked path is known within this time. */
 const DETECTION_MS = 15_000

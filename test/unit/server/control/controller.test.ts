@@ -248,7 +248,8 @@ describe('a replica of a healthy cluster', () => {
     )
     change(A, ({ redis }) => ({ redis: { ...redis!, diskOk: false } }))
     await advance(2000)
-    const [onChange, onRenewed] = [vi.fn(), vi.fn()]
+    const onChange = vi.fn()
+    const onRenewed = vi.fn()
     controller.changed.subscribe(onChange)
     void controller.renewObservation().then(onRenewed)
     await advance(2400)

@@ -26,7 +26,8 @@ test('any start ends in even shares that then stay', () => {
   const start = fc.array(fc.constantFrom('a', 'b', 'c', 'dead', undefined), { maxLength: 200, size: 'max' })
   fc.assert(
     fc.property(start, (servers) => {
-      const [devices, pollers] = [toDevices(servers), settled('a', 'b', 'c')]
+      const devices = toDevices(servers)
+      const pollers = settled('a', 'b', 'c')
       for (let round = 0; round < 10; round++)
         for (const [name, server] of planMoves(devices, pollers)) devices.set(name, server)
       const sizes = pollers.map(({ server }) => [...devices.values()].filter((one) => one === server).length)

@@ -6,7 +6,8 @@ const MIB = 2 ** 20
 /** Each entry is one second, with the MiB received and replicated in it. */
 function isOverloaded(responseMs: number, ...seconds: [received: number, replicated: number][]) {
   const detector = new OverloadDetector()
-  let [received, replicated] = [0, 0]
+  let received = 0
+  let replicated = 0
   detector.recordTraffic(0, 0, 0)
   for (const [i, second] of seconds.entries()) {
     received += second[0] * MIB

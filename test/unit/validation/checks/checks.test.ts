@@ -141,7 +141,8 @@ describe('link checks', () => {
   })
 
   it.each(['bond', 'team'])('compares the VLANs of a %s instead of its members', async (type) => {
-    const [member, trunk] = [{ master: 'bond1' }, { type, vlans: ['1', '10'], pvid: 1 }]
+    const member = { master: 'bond1' }
+    const trunk = { type, vlans: ['1', '10'], pvid: 1 }
     const reader = (remote: Partial<Row>) =>
       new FakeReader([agent('leaf01'), agent('leaf02')], {
         lldp: [cable('leaf01', 'swp1', 'leaf02', 'swp1')],

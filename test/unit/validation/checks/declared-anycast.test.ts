@@ -3,12 +3,10 @@ import { parseIntentFile } from '../../../../src/server/api/settings/intent-file
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
-const [IPV4, OTHER, IPV6, RED] = [
-  '10.0.0.53/32 default',
-  '10.0.1.1/32 default',
-  'fd00::53/128 default',
-  '10.0.0.53/32 red',
-]
+const IPV4 = '10.0.0.53/32 default'
+const OTHER = '10.0.1.1/32 default'
+const IPV6 = 'fd00::53/128 default'
+const RED = '10.0.0.53/32 red'
 
 it.each([
   ['{from: dns01, reach: 10.0.0.53}', [IPV4, OTHER, IPV6, RED]],

@@ -18,7 +18,9 @@ function createFabric(changes: Readonly<Record<number, LeafChanges>> = {}, leave
   const network = new FakeNetwork().node('spine')
   const numbers = Array.from({ length: leaves }, (_, i) => i + 1)
   for (const n of numbers) {
-    const [name, vtepIp, asn] = [`leaf${n}`, `10.0.0.${n}`, 4_200_000_000 + n]
+    const name = `leaf${n}`
+    const vtepIp = `10.0.0.${n}`
+    const asn = 4_200_000_000 + n
     const { l2, l3, udpPort = 4789, learns } = changes[n] ?? {}
     const others = numbers.filter((m) => m !== n && learns !== false && changes[m]?.isLearned !== false)
     const remoteVteps = others.map((m) => `10.0.0.${m}`)
@@ -106,7 +108,8 @@ it('blames a VTEP that has learned the others while none has learned it', async 
 })
 
 it('accepts hub-and-spoke route targets, also if the hub has no agent', async () => {
-  const [spoke, hub] = [{ l3: targets('1:1', '1:2') }, { l3: targets('1:2', '1:1') }]
+  const spoke = { l3: targets('1:1', '1:2') }
+  const hub = { l3: targets('1:2', '1:1') }
   for (const third of [hub, spoke])
     expect(await listFindings(createFabric({ 1: spoke, 2: spoke, 3: third }), 'evpn')).toEqual([])
 })

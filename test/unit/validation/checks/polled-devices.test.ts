@@ -255,7 +255,8 @@ describe('check os', () => {
 describe('the monitor', () => {
   /** Returns a function that polls at some seconds after NOW, and returns the report of a test if it ran. */
   function startMonitor(network: FakeNetwork, check: CheckDefinition, test: string) {
-    let [now, sequence] = [0, 0]
+    let now = 0
+    let sequence = 0
     const live = Object.assign(new LiveModel(async () => false), { takeChanges: () => new Set<string>() })
     const monitor = new CheckMonitor([check], live, { now: () => now, cost: () => 0 })
     const none = async () => []

@@ -133,7 +133,8 @@ describe('a unit stands for its port', () => {
 })
 
 it('a model notices that an L3 VNI has moved to another VRF', async () => {
-  const [model, network] = [new NetworkModel(), await createVendorFabric().learn()]
+  const model = new NetworkModel()
+  const network = await createVendorFabric().learn()
   const sources = { model: async () => model } as never
   const check = async () =>
     (

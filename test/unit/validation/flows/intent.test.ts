@@ -55,7 +55,8 @@ describe('reach', () => {
   it.each(['server02', 'role=db', '10.1.2.101', '10.1.2.0/24', '10.1.0.0/16'])(
     'passes for the target %s until one ECMP path drops',
     async (target) => {
-      const [network, rule] = [setRole(leafSpine(), 'server02', 'db'), `from: server01, reach: ${target}`]
+      const network = setRole(leafSpine(), 'server02', 'db')
+      const rule = `from: server01, reach: ${target}`
       expect(await judge(network, rule)).toEqual(['passed'])
       expect(await judge(withdraw(network, '10.1.2.0/24', 'spine02'), rule)).toEqual([
         'failed',
@@ -74,7 +75,8 @@ describe('reach', () => {
   })
 
   it.each(['0.0.0.0/0', '203.0.113.0/24', '203.0.113.9'])('follows %s to where it leaves', async (target) => {
-    const [network, rule] = [withProvider(), `from: '*', reach: ${target}`]
+    const network = withProvider()
+    const rule = `from: '*', reach: ${target}`
     expect(await judge(network, rule)).toEqual(['passed'])
     expect((await judge(withdraw(network, '0.0.0.0/0', 'leaf02'), rule))[0]).toBe('failed')
   })
@@ -95,7 +97,8 @@ describe('reach', () => {
   })
 
   it('fails if an aggregate discards a subnet of a node', async () => {
-    const [network, rule] = [leafSpine(), 'from: spine01, reach: 10.1.0.0/16']
+    const network = leafSpine()
+    const rule = 'from: spine01, reach: 10.1.0.0/16'
     network.route('spine01', '10.1.0.0/16', [], { type: 'blackhole' })
     network.route('leaf01', '10.1.0.0/16', [`${linkLocal('spine01', 'swp1')}: swp51`])
     expect(await judge(network, rule)).toEqual(['passed'])
@@ -146,7 +149,8 @@ describe('never', () => {
   })
 
   it('is unknown only if every delivered path has a packet filter', async () => {
-    const [network, rule] = [leafSpine(), 'from: server01, never: server02']
+    const network = leafSpine()
+    const rule = 'from: server01, never: server02'
     const filter = { kind: 'nftables', name: 'forward', interface: null, hook: 'forward' }
     expect((await judge(network.put('filter', 'spine01', filter), rule))[0]).toBe('failed')
     expect(await judge(network.put('filter', 'spine02', filter), rule)).toEqual([
@@ -190,7 +194,8 @@ it.each([
 
 it('the monitor has a condition for each rule, and follows the intent and the labels', async () => {
   const network = withdraw(leafSpine(), '10.1.2.0/24', 'leaf01')
-  let [now, sequence] = [0, 0]
+  let now = 0
+  let sequence = 0
   const monitor = new CheckMonitor([reachabilityCheck], new LiveModel(async () => true), {
     now: () => now,
     cost: () => 0,
@@ -211,7 +216,8 @@ it('the monitor has a condition for each rule, and follows the intent and the la
     const report = reports.findLast(({ id }) => id.endsWith('Intent'))
     return report?.conditions.map(({ hostname, key }) => `${hostname} ${key.split('\t')[3].split(' ')[0]}`)
   }
-  const [a, b] = ['a: {from: server01, reach: server02}', 'b: {from: role=web, reach: server02}']
+  const a = 'a: {from: server01, reach: server02}'
+  const b = 'b: {from: role=web, reach: server02}'
   expect(await listRules('')).toEqual([])
   expect(await listRules(`${a}, ${b}`)).toEqual(['leaf01 a', 'server02 unverified'])
   setRole(network, 'server01', 'web')
@@ -246,7 +252,9 @@ describe('the learned intent', () => {
     suspendDeadlines()
     const network = new FakeNetwork().node('spine1', '10.255.0.1')
     for (let i = 1; i < 1000; i++) {
-      const [leaf, port, ip] = [`leaf${i}`, `swp${i}`, `10.0.${i >> 8}.${i & 255}`]
+      const leaf = `leaf${i}`
+      const port = `swp${i}`
+      const ip = `10.0.${i >> 8}.${i & 255}`
       const toMac = (side: number) =>
         `02:0${side}:00:00:0${i >> 8}:${(i & 255).toString(16).padStart(2, '0')}`
       network.node(leaf, ip).cable(leaf, 'swp1', 'spine1', port)

@@ -34,7 +34,8 @@ function applyEdit(network, edit) {
 
 /** Returns the number of flows at each of these times, in seconds. */
 async function learnAt(network, ...times) {
-  const [learner, counts] = [new BaselineLearner(), []]
+  const learner = new BaselineLearner()
+  const counts = []
   for (const time of times) {
     applyEdit(network, planLearning(await load(network), learner, 1000 * time))
     counts.push(countFlows(network))
@@ -62,7 +63,8 @@ describe('learning', () => {
   })
 
   it('leaves out containers, pods and Kubernetes services', async () => {
-    const [network, mac] = [leafSpine(), '02:42:00:00:00:02']
+    const network = leafSpine()
+    const mac = '02:42:00:00:00:02'
     network.link('server01', 'docker0', { type: 'bridge' })
     network.link('server01', 'veth1', { type: 'veth', master: 'docker0' })
     network.link('server01', 'cali1', { type: 'veth' })

@@ -108,23 +108,23 @@ describe('reach', () => {
   })
 
   it.each([DB.ip, '198.51.100.7'])('follows the replies of %s, which has no agent', async (ip) => {
-    const [network, rule] = [
-      await createEdgeNetwork({ hasNat: true }).learn(),
-      `from: server01, reach: ${ip}, port: 443`,
-    ]
+    const network = await createEdgeNetwork({ hasNat: true }).learn()
+    const rule = `from: server01, reach: ${ip}, port: 443`
     expect(await judge(network, rule)).toBe('passed')
     expect(await judge(putChain(network, 'leaf02', 'forward', ['tcp sport 443 drop']), rule)).toBe('failed')
   })
 
   it('finds a drop behind a router without an agent', async () => {
-    const [network, rule] = [await createSites().learn(), 'from: h1, reach: h2, port: 22']
+    const network = await createSites().learn()
+    const rule = 'from: h1, reach: h2, port: 22'
     expect(await listFlows(network, await parseRule(rule))).toEqual([expect.stringMatching(/^db unverified/)])
     expect((await (await watchFlows(network, await parseRule(rule))).run(30)).pages).toEqual([])
     expect(await judge(putChain(network, 'r2', 'forward', ['tcp dport 22 drop']), rule)).toBe('failed')
   })
 
   it('takes a public address outside as a source, but no private one', async () => {
-    const [network, rest] = [await createEdgeNetwork().learn(), `reach: ${DATABASE}, port: 22`]
+    const network = await createEdgeNetwork().learn()
+    const rest = `reach: ${DATABASE}, port: 22`
     expect(await judge(network, `from: 10.99.0.1, ${rest}`)).toBe('unknown')
     expect(await judge(network, `from: 198.51.100.7, ${rest}`)).toBe('passed')
     putChain(network, 'leaf02', 'forward', ['tcp dport 22 drop'])
@@ -213,7 +213,8 @@ describe('probes', () => {
     ['lossy', /^db dropped: .*leaf02/, blocked],
     ['ok', /^db delivered: probes arrive, and are believed, although/, blocked],
   ])('%s: %s', async (state, line, create) => {
-    const [network, rules] = [report(create(), state), await parseProbed()]
+    const network = report(create(), state)
+    const rules = await parseProbed()
     expect(await listFlows(network, rules)).toEqual([expect.stringMatching(line)])
     expect((await check(network, rules)).failedNodes).toHaveLength(state === 'ok' ? 0 : 1)
   })

@@ -133,10 +133,8 @@ describe('a limit of the graph', () => {
         const network = new FakeNetwork().node('a')
         for (const n of listNumbers(count))
           network.neighbor('a', 'eth1', `10.0.${n >> 8}.${n & 255}`, toMac(n))
-        const [tables, agents] = [
-          [neighborTable, addressTable, linkTable, lldpTable],
-          [...network.agents.values()],
-        ]
+        const tables = [neighborTable, addressTable, linkTable, lldpTable]
+        const agents = [...network.agents.values()]
         return lister.list(await NetworkState.load(tables, network.reader(), agents, healthy, NOW), new Set())
           .size
       }
@@ -196,7 +194,8 @@ describe('at any size, check reachability', () => {
     const network = new FakeNetwork().node('hub', '10.9.0.1').put('bgp', 'hub', SESSION)
     const toIp = (n: number) => `10.0.${n >> 7}.${1 + (n & 127)}`
     for (const n of listNumbers(1230)) {
-      const [name, port] = [`r${n}`, `swp${n}`]
+      const name = `r${n}`
+      const port = `swp${n}`
       network.node(name, toIp(n)).put('bgp', name, SESSION).cable(name, 'swp1', 'hub', port)
       network.neighbor(name, 'swp1', 'fe80::1', network.link('hub', port, { macAddress: toMac(2 * n) }))
       network.neighbor('hub', port, 'fe80::2', network.link(name, 'swp1', { macAddress: toMac(2 * n + 1) }))

@@ -24,7 +24,8 @@ const load = (network: FakeNetwork) =>
 
 describe('a cache holds the same rows on both sides of its size:', () => {
   async function expectPatched(aliases: readonly string[]): Promise<void> {
-    const [network, held] = [new FakeNetwork().node('a'), new HeldTable(linkTable)]
+    const network = new FakeNetwork().node('a')
+    const held = new HeldTable(linkTable)
     await held.read(network.reader(), ['a'])
     for (const [n, alias] of aliases.entries()) {
       const added = network
@@ -46,10 +47,8 @@ describe('a cache holds the same rows on both sides of its size:', () => {
   )
 
   it.each(listSides('MAX_SPARE_TERMS'))('%i selected terms that are no longer needed', async (count) => {
-    const [network, held] = [
-      new FakeNetwork().node('a').route('a', '10.0.0.0/8', []),
-      new HeldTable(routeTable),
-    ]
+    const network = new FakeNetwork().node('a').route('a', '10.0.0.0/8', [])
+    const held = new HeldTable(routeTable)
     const select = (terms: string[]) =>
       held.read(network.reader(), ['a'], {
         terms,
@@ -96,7 +95,8 @@ it('finds the port below the deepest stack of the kernel, and ends a cycle', asy
 })
 
 it('a session has every family that both ends activate', async () => {
-  const [session, sentFamilies] = [{ vrf: 'default', peerName: 'swp1' }, listNumbers(100).map(String)]
+  const session = { vrf: 'default', peerName: 'swp1' }
+  const sentFamilies = listNumbers(100).map(String)
   const network = new FakeNetwork().node('a').put('bgp', 'a', { ...session, state: 'established' })
   network.put('bgp-details', 'a', { ...session, sentFamilies, receivedFamilies: ['99'] })
   expect(listSessions(await load(network), 'a')[0]!.families).toEqual(['99'])
@@ -125,7 +125,8 @@ it('an abbreviated port is found among MAX_CANDIDATES, and is unknown among more
 })
 
 it('every current neighbor is remembered, and the latest MAX_UNHEARD_PORTS others', async () => {
-  const [network, limit] = [new FakeNetwork().node('a'), readLimit('MAX_UNHEARD_PORTS')]
+  const network = new FakeNetwork().node('a')
+  const limit = readLimit('MAX_UNHEARD_PORTS')
   for (const n of listNumbers(2 * limit)) network.cable('a', `swp${n}`, `host${n}`, 'eth0')
   const memory = NeighborMemory.of(await load(network))
   expect(memory.getNeighbors('a').size).toBe(2 * limit)
@@ -136,7 +137,8 @@ it('every current neighbor is remembered, and the latest MAX_UNHEARD_PORTS other
 })
 
 function addEvpnPeer(network: FakeNetwork, leaf: string, peerName: string): void {
-  const [session, families] = [{ vrf: 'default', peerName }, ['l2VpnEvpn']]
+  const session = { vrf: 'default', peerName }
+  const families = ['l2VpnEvpn']
   network.put('bgp', leaf, { ...session, state: 'established' })
   network.put('bgp-details', leaf, { ...session, sentFamilies: families, receivedFamilies: families })
 }
@@ -158,7 +160,8 @@ testAtScale('a list of more than MAX_LISTED_POINTS says that it is truncated', a
   const check = async (leaves: number) => {
     const network = new FakeNetwork()
     for (const n of listNumbers(leaves)) {
-      const [leaf, vtepIp] = [`leaf${n}`, `10.0.${n >> 8}.${n & 255}`]
+      const leaf = `leaf${n}`
+      const vtepIp = `10.0.${n >> 8}.${n & 255}`
       network.node(leaf, vtepIp).put('vxlan', leaf, { vni: 10, interface: 'vni10', vtepIp })
       addEvpnPeer(network, leaf, `10.9.${n >> 8}.${n & 255}`)
     }

@@ -158,7 +158,8 @@ describe('intent', () => {
     const check = async (stages: number) => {
       const network = new FakeNetwork().node('r0', '10.0.0.1')
       for (const n of listNumbers(stages)) {
-        const [near, far] = [`r${n}`, `r${n + 1}`]
+        const near = `r${n}`
+        const far = `r${n + 1}`
         network.node(far).routed(near, 'out1', far, 'in1').routed(near, 'out2', far, 'in2')
         network.route(
           near,
@@ -215,7 +216,8 @@ describe('intent', () => {
     const check = async (count: number) => {
       const network = new FakeNetwork().node('r0', '10.0.0.1')
       for (const n of listNumbers(count)) {
-        const [near, far] = [`r${n}`, `r${n + 1}`]
+        const near = `r${n}`
+        const far = `r${n + 1}`
         network.node(far).routed(near, 'out1', far, 'in1').routed(near, 'out2', far, 'in2')
         for (const [i, vrf] of ['default', 'table-7'].entries())
           network.route(near, '10.0.0.2/32', [`${linkLocal(far, `in${i + 1}`)}: out${i + 1}`], { vrf })

@@ -42,7 +42,8 @@ const session = (peerName: string, peerHostname: string | null, state = 'establi
 function createFabric(): FakeNetwork {
   const network = new FakeNetwork().node('spine01', '10.0.0.9')
   for (const n of [1, 2]) {
-    const [leaf, port] = [`leaf0${n}`, `swp${n}`]
+    const leaf = `leaf0${n}`
+    const port = `swp${n}`
     network.node(leaf, `10.0.0.${n}`).routed(leaf, 'swp51', 'spine01', port)
     network.put('bgp', leaf, session('swp51', 'spine01')).put('bgp', 'spine01', session(port, leaf))
     network.route('spine01', `10.0.0.${n}/32`, [`${linkLocal(leaf, 'swp51')}: ${port}`])

@@ -190,7 +190,8 @@ describe('a host without an agent', () => {
 
   it('is forgotten after MAX_ABSENCE_MS, unless it is cut off', async () => {
     const countAfter = async (absenceMs: number, change: Change = ageOut) => {
-      const [network, learner] = [change(await createEdgeNetwork().learn()), new BaselineLearner()]
+      const network = change(await createEdgeNetwork().learn())
+      const learner = new BaselineLearner()
       for (const now of [0, absenceMs])
         network.save(planLearning(await loadReachability({ store: network.reader() }, NOW), learner, now))
       return getBaseline(network).edges.listHosts(DB.ip).length
@@ -211,7 +212,8 @@ describe('a host without an agent', () => {
   })
 
   it('is remembered at up to MAX_PORTS_PER_HOST ports', async () => {
-    const [network, limit] = [ageOut(createEdgeNetwork()), readLimit('MAX_PORTS_PER_HOST')]
+    const network = ageOut(createEdgeNetwork())
+    const limit = readLimit('MAX_PORTS_PER_HOST')
     for (const n of listNumbers(limit + 1)) {
       network.link('leaf02', `swp2${n}`, { master: 'br10' })
       network.learned('leaf02', DB.mac, `swp2${n}`, { bridge: 'br10', vlan: n + 1 })
@@ -249,7 +251,8 @@ describe('a host without an agent', () => {
 it("a server in the wrong VLAN is not reported as a missing route to its switch's loopback", async () => {
   const create = () => {
     const network = createEdgeNetwork().node('server03')
-    const [nic, gateway] = [network.link('server03', 'eth1'), getMac(network, 'leaf02', 'br10')]
+    const nic = network.link('server03', 'eth1')
+    const gateway = getMac(network, 'leaf02', 'br10')
     network.address('server03', 'eth1', '172.16.10.3/24').neighbor('server03', 'eth1', '172.16.10.1', gateway)
     network.cable('leaf02', 'swp8', 'server03', 'eth1').route('server03', '0.0.0.0/0', ['172.16.10.1: eth1'])
     return attachHost(network, { ip: '172.16.10.3', mac: nic }, 'swp8')
@@ -260,7 +263,9 @@ it("a server in the wrong VLAN is not reported as a missing route to its switch'
 
 describe('the census', () => {
   async function takeCensus(network: FakeNetwork, updates: number): Promise<readonly string[]> {
-    const [model, store, census] = [new NetworkModel(), network.reader(), new HostCensus()]
+    const model = new NetworkModel()
+    const store = network.reader()
+    const census = new HostCensus()
     const context = { agents: [...network.agents.values()], health: healthy, at: NOW }
     for (const _ of listNumbers(updates))
       await census.update(

@@ -80,7 +80,8 @@ function decommission(network: FakeNetwork, hostname: string): FakeNetwork {
 }
 
 function startMonitor(network: FakeNetwork) {
-  let [now, sequence] = [0, 0]
+  let now = 0
+  let sequence = 0
   // The log of this fake is never continuous, so each poll reads the network again.
   const monitor = new CheckMonitor([reachabilityCheck], new LiveModel(async () => false), {
     now: () => now,
@@ -206,7 +207,8 @@ describe('a prefix that has worked', () => {
       }
       return network
     }
-    const [network, born] = [await create().learn(), create()]
+    const network = await create().learn()
+    const born = create()
     for (const one of [network, born]) damage(one)
     expect(await listFailures(await network.learn())).toEqual([expect.stringMatching(reason)])
     expect(await getVerdict(await born.learn())).toBe('passed')
@@ -543,8 +545,11 @@ function createStar(version: 4 | 6, length: number, hosts = ['a', 'b']) {
   const bits = version === 4 ? 32 : 128
   const first = length === bits - 1 ? 0 : 1
   for (const [i, host] of hosts.entries()) {
-    const [gateway, ip, port] = [toIp(i, first), toIp(i, first + 1), `swp${i}`]
-    const [portMac, nic] = [network.link('r1', port), network.node(host).link(host, 'eth1', { type: 'eth' })]
+    const gateway = toIp(i, first)
+    const ip = toIp(i, first + 1)
+    const port = `swp${i}`
+    const portMac = network.link('r1', port)
+    const nic = network.node(host).link(host, 'eth1', { type: 'eth' })
     network.address('r1', port, `${gateway}/${length}`).address(host, 'eth1', `${ip}/${length}`)
     network.neighbor('r1', port, ip, nic).neighbor(host, 'eth1', gateway, portMac)
     network.cable('r1', port, host, 'eth1')

@@ -4,7 +4,8 @@ import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { leafSpine, overlay, trace } from '../../query/trace/helpers.ts'
 
-const [SOURCE, TARGET] = ['10.1.1.101', '10.1.2.101']
+const SOURCE = '10.1.1.101'
+const TARGET = '10.1.2.101'
 const UNDECIDED_MASQUERADE = '-m owner --uid-owner 0 -j MASQUERADE'
 
 it("sends a tunnel's packets to the port that its VTEPs use", async () => {

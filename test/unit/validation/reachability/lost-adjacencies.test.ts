@@ -100,7 +100,8 @@ describe.for([
 
 it('the monitor learns an adjacency, keeps it through faults, and removes it when it is deconfigured', async () => {
   const network = createLan('isis')
-  let [now, sequence] = [0, 0]
+  let now = 0
+  let sequence = 0
   const clock = { now: () => now, cost: () => 0 }
   const monitor = new CheckMonitor([isisCheck, reachabilityCheck], new LiveModel(async () => false), clock)
   const none = async () => []

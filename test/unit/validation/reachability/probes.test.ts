@@ -135,7 +135,9 @@ describe('findPathProbe', () => {
     vrf: 'default',
     tunnels: [['10.0.0.3', '10.0.0.4']],
   }
-  const [forward, reverse, tunnel] = [toProbe(1, 2, 'ok'), toProbe(2, 1, 'down'), toProbe(4, 3, 'down')]
+  const forward = toProbe(1, 2, 'ok')
+  const reverse = toProbe(2, 1, 'down')
+  const tunnel = toProbe(4, 3, 'down')
 
   it('prefers the pair itself, then its reverse, then a tunnel', () => {
     expect(findPathProbe([tunnel, reverse, forward], path)).toBe(forward)

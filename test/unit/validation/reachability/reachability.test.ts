@@ -29,10 +29,8 @@ const isRoute =
 /** Four VTEPs that share a VNI, and two spines with one ASN. */
 function createFabric(): FakeNetwork {
   const network = new FakeNetwork()
-  const [leaves, spines] = [
-    [1, 2, 3, 4],
-    [1, 2],
-  ] as const
+  const leaves = [1, 2, 3, 4] as const
+  const spines = [1, 2] as const
   for (const s of spines) network.node(`spine${s}`, `10.0.1.${s}`)
   for (const l of leaves) {
     const leaf = `leaf${l}`

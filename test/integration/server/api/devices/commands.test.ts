@@ -43,7 +43,8 @@ describe('credentials', () => {
       auth: { protocol: 'sha256', passphrase: SECRET },
       privacy: { protocol: 'aes', passphrase: `${SECRET}2` },
     })
-    const [text, json] = [await netq('show credentials'), await netq('show credentials json')]
+    const text = await netq('show credentials')
+    const json = await netq('show credentials json')
     expect(text.out).toMatch(/core +snmp-v3 +auth sha256, privacy aes +sw1 /)
     expect(JSON.parse(json.out).credentials[1]).toMatchObject({ name: 'core', devices: ['sw1'] })
     expect(text.out + json.out).not.toContain(SECRET)
@@ -418,7 +419,8 @@ describe('show devices', () => {
   })
 
   test('candidates are the LLDP neighbors that no name or MAC address identifies', async () => {
-    const [leaf, server] = [await store.addAgent('leaf01'), await store.addAgent('server01')]
+    const leaf = await store.addAgent('leaf01')
+    const server = await store.addAgent('server01')
     await server.put('link', 'eth0', { interface: 'eth0', macAddress: '02:00:00:00:00:01' })
     await server.report({
       device: {

@@ -14,7 +14,8 @@ import { startStore } from '../../../../support/redis.ts'
 
 const NOW_MS = 1_800_000_000_000
 const RECIPIENT = 'age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3'
-const [REPLICA, MASTER] = ['10.0.0.5', '10.0.0.6']
+const REPLICA = '10.0.0.5'
+const MASTER = '10.0.0.6'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let deps: SettingsDeps

@@ -56,7 +56,8 @@ it('lists a voltage regulator as its own kind, and reports its alarm', () => {
         .map((line) => `hwmon/hwmon0/${line}\n`)
         .join(''),
     ])
-  const [before, after] = [parse(0), parse(1)]
+  const before = parse(0)
+  const after = parse(1)
   const show = (kind: string) => renderRows(sensorsTable.shows[0]!, [...rows, ...after], { [kind]: true })
   expect(show('regulator')).toEqual(['tps53679 | - | bad | it reports curr2_crit_alarm'])
   expect(show('psu')).toEqual(render({ psu: true }))

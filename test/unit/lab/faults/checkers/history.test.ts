@@ -59,7 +59,8 @@ test('verifies only the changes since the clocks are right, on top of the earlie
   const batches = [{ ...taken[0]!, steps: wrong }]
   const verify = (one: LabServer, clocksRightSince?: number) =>
     new HistoryChecker().findViolations([one], batches, '20-0', false, clocksRightSince)
-  const [right, lacking] = [server('ts01', all), server('ts02', all.toSpliced(14, 1))]
+  const right = server('ts01', all)
+  const lacking = server('ts02', all.toSpliced(14, 1))
   expect(await verify(right)).not.toEqual([])
   // With the checker's margin, the times after 7 count.
   expect(await verify(right, 7 - 15_000)).toEqual([])

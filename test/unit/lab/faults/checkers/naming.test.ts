@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { isNamedByClusterCheck, isNamedByStatus } from '../../../../../lab/faults/checkers/naming.ts'
 import { StatusLog, type StatusView } from '../../../../../lab/faults/checkers/status-log.ts'
 
-const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
+const A = '10.0.0.5'
+const B = '10.0.0.6'
+const C = '10.0.0.7'
 
 /** What a server says while A is the master. */
 const view = (server: string, ...problems: string[]): StatusView => ({

@@ -14,7 +14,8 @@ function evaluate(
   const tally = new CheckTally(() => {})
   const checker = new PagingChecker(tally, pages)
   for (let second = 0; second <= seconds; second++) {
-    const [time, lastAckTime] = [(LAST_ACK_S + second) * 1000, LAST_ACK_S * 1000]
+    const time = (LAST_ACK_S + second) * 1000
+    const lastAckTime = LAST_ACK_S * 1000
     checker.observe({ time, lastAckTime, notifiers: [1], areAgentsBlocked: false, ...vary(second) })
   }
   return tally.listUnapplied().includes('paging') ? 'not applied' : tally.takeViolations()

@@ -174,7 +174,8 @@ const writeQuery = (sql: string) => write('sql.yml', `query: ${sql}\nmessage: it
 
 it('reports each row of a query as a failure of its host, and ignores stale rows', async () => {
   writeQuery('select hostname, interface, mtu from link where mtu < (select max(mtu) from link)')
-  const [right, small] = [link('leaf01', 'swp1'), link('leaf02', 'swp2', { mtu: 1500 })]
+  const right = link('leaf01', 'swp1')
+  const small = link('leaf02', 'swp2', { mtu: 1500 })
   expect(await check([right])).toMatchObject({ exit: 0, tests: [{ name: 'sql', judged: 1 }] })
   expect(await check([right, small])).toMatchObject({
     exit: 1,

@@ -161,7 +161,8 @@ describe('forming a cluster', () => {
 
   test('reports progress until HA is on, and gives up after a minute without progress', async () => {
     reports = ORDER.map((ip) => configuredServer(ip, ORDER))
-    const [command, second] = [startCommand(formation), startCommand(formation)]
+    const command = startCommand(formation)
+    const second = startCommand(formation)
     await advance(30_000)
     expect(command.lines[0]).toBe('3 of 3 servers are configured; forming the cluster.')
     expect(command.exit).toBeUndefined()
@@ -194,7 +195,8 @@ describe('changing the server list', () => {
       reports = healthy(master)(A)
       return startCommand(same)
     }
-    const [first, second] = [submitWithMaster(A), submitWithMaster(B)]
+    const first = submitWithMaster(A)
+    const second = submitWithMaster(B)
     await advance(0)
     const already = `The server list is already ${ORDER.join(' ')}`
     expect(first.lines).toEqual([`${already}; ${A} is the master. Nothing was changed.`])

@@ -47,7 +47,8 @@ export class ModelServer {
 
   private newDisk(): Disk {
     this.identities += 1
-    const [identity, firstKey] = [`${this.ip}#${this.identities}`, this.world.randomHex(32)]
+    const identity = `${this.ip}#${this.identities}`
+    const firstKey = this.world.randomHex(32)
     this.world.recordKnownKey(identity, firstKey)
     return { identity, firstKey, state: {}, data: EMPTY }
   }
