@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { until } from '../lab/util/until.ts'
-import { STORE_ACCESS_MODES, type StoreAccessMode } from '../src/contracts/settings/store-access.ts'
+import { STORE_ACCESS_MODES, type StoreAccessMode } from '../src/settings/store-access/schema.ts'
 import { drainAgents, measureRecovery, sumReports, withFabric } from './agents.ts'
 import { waitUntilHealthy, withFormedCluster } from './clusters.ts'
 import type { Bench } from './report.ts'

@@ -15,12 +15,12 @@ import { SshReplay } from '../lab/replay/ssh-replay.ts'
 import { endChild } from '../lab/util/child.ts'
 import type { DeviceSession } from '../src/collect/driver.ts'
 import { VENDORS } from '../src/collect/vendors/index.ts'
-import type { Login } from '../src/contracts/devices/credential.ts'
-import type { DeviceEndpoint } from '../src/contracts/devices/device.ts'
-import { DRIVERS, type DriverName } from '../src/contracts/devices/drivers.ts'
 import { POLL_INTERVALS_MS } from '../src/contracts/devices/poll-status.ts'
 import type { DeviceRecording } from '../src/contracts/devices/poller-api.ts'
 import { DeviceDrivers } from '../src/poller/drivers.ts'
+import type { Login } from '../src/settings/devices/credential.ts'
+import { DRIVERS, type DriverName } from '../src/settings/devices/drivers.ts'
+import type { DeviceEndpoint } from '../src/settings/devices/schema.ts'
 
 const STATE_POLLS = POLL_INTERVALS_MS.tables / POLL_INTERVALS_MS.state
 const TARGET_DEVICES = 200

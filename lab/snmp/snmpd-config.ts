@@ -1,4 +1,4 @@
-import type { SnmpLogin } from '../../src/contracts/devices/credential.ts'
+import type { SnmpLogin } from '../../src/settings/devices/credential.ts'
 
 export const V2C_LOGIN = { type: 'snmp-v2c', community: 'lab-community' } as const satisfies SnmpLogin
 export const V3_LOGIN = {

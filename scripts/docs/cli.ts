@@ -9,10 +9,10 @@ import {
 } from '../../src/cli/core/command.ts'
 import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
 import { EXIT_STATUS } from '../../src/contracts/messages/exit-status.ts'
-import { nameSetCommand } from '../../src/contracts/settings/scalar-setting.ts'
-import { SCALAR_SETTINGS } from '../../src/contracts/settings/scalar-settings.ts'
 import { isLateKeyword } from '../../src/grammar/late-keywords.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
+import { nameSetCommand } from '../../src/settings/framework/scalar-setting.ts'
+import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
 import {

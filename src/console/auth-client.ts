@@ -1,10 +1,10 @@
 import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
-import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../contracts/settings/configuration.ts'
 import { callDaemon } from '../http/client/rpc-client.ts'
 import type { HttpReply } from '../http/reply.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../settings/framework/configuration.ts'
 
 interface CtsAuthCallOptions {
   /** The browser's address, if the call is made for one user. */

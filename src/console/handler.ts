@@ -16,7 +16,6 @@ import {
   SSO_METHODS_PATH,
 } from '../contracts/protocol/login.ts'
 import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
-import { APPLY_PATH, EXPORT_PATH } from '../contracts/settings/configuration.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { requireShallowJson } from '../http/json-depth.ts'
@@ -25,6 +24,7 @@ import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-err
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { APPLY_PATH, EXPORT_PATH } from '../settings/framework/configuration.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
 import { normalizeIp } from '../text/net/ip.ts'

@@ -1,15 +1,15 @@
 import { VALIDATION_KEY_PREFIX } from '../contracts/events/system-events.ts'
 import type { StoreHealth } from '../contracts/queries/store-reader.ts'
+import { callDaemon } from '../http/client/rpc-client.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import {
   isQuietValidation,
   isValidationDue,
   type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
-} from '../contracts/settings/scheduled-validation.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
-import type { InstallPaths } from '../platform/paths.ts'
+} from '../settings/validations/schema.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 import type { NotifierStore, ObservedStatusRow } from './store/notifier-store.ts'

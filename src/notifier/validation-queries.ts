@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { formatTraceArguments, TRACE_CHECK } from '../contracts/settings/saved-trace.ts'
-import type { ScheduledValidation, ValidationResult } from '../contracts/settings/scheduled-validation.ts'
+import { formatTraceArguments, TRACE_CHECK } from '../settings/validations/saved-trace.ts'
+import type { ScheduledValidation, ValidationResult } from '../settings/validations/schema.ts'
 
 export type ValidationOutcome = Pick<
   ValidationResult,

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import type { IntentRule } from '../../src/contracts/settings/intent.ts'
+import type { IntentRule } from '../../src/settings/intent/schema.ts'
 import type { FakeNetwork } from './query/fake-network.ts'
 import { NOW, show } from './query/fake-reader.ts'
 

@@ -8,14 +8,12 @@ import type { PlannedChange } from '../../../src/contracts/change-gate/change.ts
 import { ANY_TABLE } from '../../../src/contracts/change-gate/patterns.ts'
 import { DEFAULT_SETTLE_MS } from '../../../src/contracts/change-gate/report.ts'
 import type { EvaluationRequest } from '../../../src/contracts/change-gate/requests.ts'
-import { NO_STORED_LABELS } from '../../../src/contracts/labels/stored-labels.ts'
 import type { QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
 import {
   CONTINUOUS_CHECKS_QUERY,
   EVALUATE_CHANGE_QUERY,
   hasLiveModel,
 } from '../../../src/contracts/queries/specs.ts'
-import type { IntentRule } from '../../../src/contracts/settings/intent.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import type { Logger } from '../../../src/platform/log.ts'
 import { executeContinuousQuery } from '../../../src/query/checks/continuous-query.ts'
@@ -23,6 +21,8 @@ import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
+import type { IntentRule } from '../../../src/settings/intent/schema.ts'
+import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/validation/monitor/monitor.ts'

@@ -12,9 +12,9 @@ import {
   type OutageState,
 } from '../../contracts/outages/outage.ts'
 import { parseStoredRowText } from '../../contracts/protocol/batch.ts'
-import { alertSeveritySetting, flapHoldSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
+import { alertSeveritySetting, flapHoldSetting } from '../../settings/framework/scalar-settings.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import {

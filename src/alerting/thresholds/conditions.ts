@@ -1,8 +1,8 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { findThresholdEvent, formatQuantity, type ThresholdEvent } from '../../contracts/thresholds/events.ts'
-import type { Measurement } from '../../contracts/thresholds/measurements.ts'
-import type { ThresholdRule } from '../../contracts/thresholds/rule.ts'
-import { compileScope, rankSpecificity, type ScopeMatcher } from '../../contracts/thresholds/scope.ts'
+import { findThresholdEvent, formatQuantity, type ThresholdEvent } from '../../settings/thresholds/events.ts'
+import type { Measurement } from '../../settings/thresholds/measurements.ts'
+import type { ThresholdRule } from '../../settings/thresholds/schema.ts'
+import { compileScope, rankSpecificity, type ScopeMatcher } from '../../settings/thresholds/scope.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { LabeledNode } from '../../text/net/node-selector.ts'
 

@@ -1,4 +1,4 @@
-import { COUNT_WINDOW_MS } from '../../contracts/thresholds/events.ts'
+import { COUNT_WINDOW_MS } from '../../settings/thresholds/events.ts'
 
 /** An increase over a longer interval cannot be dated, because the host was silent. */
 const MAX_INTERVAL_MS = 60_000

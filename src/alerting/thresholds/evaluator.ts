@@ -1,12 +1,12 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
-import type { MeasurementFeed } from '../../contracts/thresholds/events.ts'
+import type { MeasurementFeed } from '../../settings/thresholds/events.ts'
 import {
   findVendorLimit,
   type HostMeasurements,
   type Measurement,
-} from '../../contracts/thresholds/measurements.ts'
-import { isSuppressed } from '../../contracts/thresholds/rule.ts'
+} from '../../settings/thresholds/measurements.ts'
+import { isSuppressed } from '../../settings/thresholds/schema.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import type { CompiledRule } from './conditions.ts'
 import { CountWindow } from './count-window.ts'

@@ -1,7 +1,7 @@
 import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import { RULE_HELP } from '../../settings/notifier/commands.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { RULE_HELP } from './notifier.ts'
 
 const SILENCE_END = '(for <span>|until <end>)'
 const COMMENT = '[comment <remark>...]'

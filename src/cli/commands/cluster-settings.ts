@@ -3,13 +3,17 @@ import { decodeUserText } from '../../config/text-decoding.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
 import type { UploadFileRequest } from '../../contracts/protocol/local-api.ts'
 import { checkNames, toWireCheckName } from '../../contracts/queries/check-specs.ts'
-import { MAX_INTENT_UPLOAD_BYTES } from '../../contracts/settings/intent.ts'
-import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../contracts/settings/saved-trace.ts'
-import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
-import { TOKEN_SCOPES } from '../../contracts/settings/token-scopes.ts'
 import { STANDARD_INPUT } from '../../grammar/placeholder-types.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
+import { TOKEN_SCOPES } from '../../settings/api-tokens/scopes.ts'
+import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../settings/blueprint/schema.ts'
+import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
+import { MAX_INTENT_UPLOAD_BYTES } from '../../settings/intent/schema.ts'
+import {
+  SAVED_TRACE_USAGE,
+  TRACE_ARGUMENT_NAMES,
+  TRACE_CHECK,
+} from '../../settings/validations/saved-trace.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readCaFile } from '../core/pem-files.ts'

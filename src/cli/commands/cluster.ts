@@ -4,7 +4,7 @@ import type {
   DecommissionRequest,
   TrustServerRequest,
 } from '../../contracts/protocol/local-api.ts'
-import * as limits from '../../contracts/settings/limits.ts'
+import * as limits from '../../settings/limits/schema.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'

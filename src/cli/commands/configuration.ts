@@ -9,7 +9,7 @@ import {
   EXPORT_PATH,
   MAX_CONFIGURATION_BYTES,
   SECRET_REFERENCE_PATTERN,
-} from '../../contracts/settings/configuration.ts'
+} from '../../settings/framework/configuration.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'

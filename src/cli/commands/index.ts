@@ -1,7 +1,13 @@
 import { checkSpecs, toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../contracts/queries/specs.ts'
-import { TRACE_CHECK } from '../../contracts/settings/saved-trace.ts'
-import { SCALAR_SETTINGS } from '../../contracts/settings/scalar-settings.ts'
+import { deviceCommands, PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
+import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
+import { labelCommands } from '../../settings/labels/commands.ts'
+import { notifierCommands } from '../../settings/notifier/commands.ts'
+import { siteCommands } from '../../settings/sites/commands.ts'
+import { ssoCommands } from '../../settings/sso/commands.ts'
+import { thresholdCommands } from '../../settings/thresholds/commands.ts'
+import { TRACE_CHECK } from '../../settings/validations/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
@@ -22,13 +28,7 @@ import {
   toScalarSettingCommands,
 } from './cluster-settings.ts'
 import { configurationCommands } from './configuration.ts'
-import { deviceCommands, PROFILE_FILE_HELP } from './devices.ts'
-import { labelCommands } from './labels.ts'
-import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
-import { siteCommands } from './sites.ts'
-import { ssoCommands } from './sso.ts'
-import { thresholdCommands } from './thresholds.ts'
 
 /** Builds the list of all commands, in help order. */
 export function buildCommands(tables: readonly Table[]): CliCommand[] {
@@ -262,7 +262,8 @@ const shellCommands: readonly CliCommand[] = [
       'walk-file': 'path of the output of snmpwalk -On, or of a .snmprec file',
     },
     handledBy: 'here',
-    run: async (args, context) => (await import('./profile-trial.ts')).testProfileOnWalk(args, context),
+    run: async (args, context) =>
+      (await import('../../settings/devices/cli/profile-trial.ts')).testProfileOnWalk(args, context),
   },
   {
     usage: 'mcp',

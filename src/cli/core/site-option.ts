@@ -1,5 +1,5 @@
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import { isSiteQuery, toWireRequest } from '../../contracts/sites/site-query.ts'
+import { isSiteQuery, toWireRequest } from '../../settings/sites/site-query.ts'
 import type { CliCommand } from './command.ts'
 
 /** Returns the command with its query sent to these sites. Throws if it cannot be. */

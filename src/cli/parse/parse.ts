@@ -1,5 +1,5 @@
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { isSiteSelection } from '../../contracts/sites/site-query.ts'
+import { isSiteSelection } from '../../settings/sites/site-query.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'
 import { type CommandIo, printCommandError } from '../core/io.ts'

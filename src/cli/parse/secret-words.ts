@@ -1,4 +1,4 @@
-import { LOGIN_TYPES } from '../../contracts/devices/login-types.ts'
+import { LOGIN_TYPES } from '../../settings/devices/login-types.ts'
 import { editDistance } from '../../text/parse/edit-distance.ts'
 import { CHANNEL_TYPES } from './object-forms.ts'
 

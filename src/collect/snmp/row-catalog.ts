@@ -1,4 +1,4 @@
-import type { SensorSource } from '../../contracts/devices/profile.ts'
+import type { SensorSource } from '../../settings/devices/profile.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
 import type { MibReader } from './mib-reader.ts'
 import type { SnmpColumn } from './reader.ts'

@@ -1,7 +1,7 @@
 /** The sensors table, from the standard MIB and from the device's profile. */
 
-import { type SensorSource, STATE_PATTERN } from '../../contracts/devices/profile.ts'
 import type { SensorSample } from '../../contracts/protocol/samples.ts'
+import { type SensorSource, STATE_PATTERN } from '../../settings/devices/profile.ts'
 import { isRealReading } from '../../tables/host/sensor-devices.ts'
 import { sensorsTable } from '../../tables/host/sensors.ts'
 import type { TableReading } from '../driver.ts'

@@ -1,6 +1,6 @@
+import type { ValidationResult } from '../../settings/validations/schema.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../events/notifications.ts'
-import type { ValidationResult } from '../settings/scheduled-validation.ts'
 import type { AlertCondition } from './condition.ts'
 import type { AlertHeadline } from './headline.ts'
 import type { StoredWait } from './waits.ts'

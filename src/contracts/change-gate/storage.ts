@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { namedRecordSchema, type SettingStorage } from '../../settings/framework/named-setting.ts'
 import { counterSchema, safeTextSchema, textListSchema } from '../schemas.ts'
-import { namedRecordSchema, type SettingStorage } from '../settings/named-setting.ts'
 import type { PlannedChange } from './change.ts'
 import { FINDING_STATUSES, GATE_VERDICTS, type GateReport, SECTION_NAMES } from './report.ts'
 

@@ -1,8 +1,8 @@
 import { z } from 'zod'
+import { loginSchema } from '../../settings/devices/credential.ts'
+import { profilesSchema } from '../../settings/devices/profile.ts'
+import { deviceEndpointSchema, deviceFingerprintSchema } from '../../settings/devices/schema.ts'
 import { safeNameSchema, safeTextSchema } from '../schemas.ts'
-import { loginSchema } from './credential.ts'
-import { deviceEndpointSchema, deviceFingerprintSchema } from './device.ts'
-import { profilesSchema } from './profile.ts'
 
 /** On the poller's unix socket: reads a device once, and stores nothing. */
 export const TEST_DEVICE_PATH = '/v1/test-device'

@@ -1,3 +1,4 @@
+import type { ValidationResult, ValidationStatus } from '../../settings/validations/schema.ts'
 import {
   createEventBuilder,
   type EventBuilder,
@@ -14,7 +15,6 @@ import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
 import { BASELINE_SERIES } from '../protocol/baseline.ts'
 import { isMissingTool } from '../protocol/missing-tools.ts'
-import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
 import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
 import { SERVER_LIST_KEY, toServerListEvent } from './server-list-events.ts'
 

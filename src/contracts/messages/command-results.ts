@@ -1,8 +1,17 @@
 import { z } from 'zod'
+import { formatHoldNotice } from '../../settings/devices/held-device.ts'
+import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../../settings/enrollment/schema.ts'
+import {
+  formatLimitScope,
+  formatLimitUnit,
+  type LimitName,
+  limitNames,
+  toLimitCliName,
+} from '../../settings/limits/schema.ts'
+import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../../settings/read-access/schema.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { formatHoldNotice } from '../devices/held-device.ts'
 import {
   numberFactSchema,
   optionalField,
@@ -10,15 +19,6 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../schemas.ts'
-import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
-import {
-  formatLimitScope,
-  formatLimitUnit,
-  type LimitName,
-  limitNames,
-  toLimitCliName,
-} from '../settings/limits.ts'
-import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../settings/read-access.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { EXIT_STATUS } from './exit-status.ts'
 

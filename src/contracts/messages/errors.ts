@@ -1,3 +1,4 @@
+import { toLimitCliName } from '../../settings/limits/schema.ts'
 import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
 import {
@@ -8,7 +9,6 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../schemas.ts'
-import { toLimitCliName } from '../settings/limits.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'

@@ -1,3 +1,4 @@
+import { deviceSteps } from '../../settings/devices/progress-steps.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
@@ -15,7 +16,6 @@ import {
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { changeBlockers } from './change-blockers.ts'
 import { controllerReasons } from './controller-reasons.ts'
-import { deviceSteps } from './device-steps.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
 import { restoreSteps } from './restore-steps.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'

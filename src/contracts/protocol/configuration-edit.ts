@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { SCALAR_SETTINGS } from '../settings/scalar-settings.ts'
+import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 
 /** Access control is in no configuration file, for the same reason that it is in no restore. */
 export const CONFIGURABLE_SETTINGS = SCALAR_SETTINGS.filter(({ restore }) => restore === 'adopt')

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { credentialSchema } from '../devices/credential.ts'
-import { deviceSchema } from '../devices/device.ts'
+import { credentialSchema } from '../../settings/devices/credential.ts'
+import { deviceSchema } from '../../settings/devices/schema.ts'
 import { safeNameSchema } from '../schemas.ts'
 
 export const deviceEditSchema = z.discriminatedUnion('do', [

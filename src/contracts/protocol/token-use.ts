@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
 import { counterSchema, ipSchema, type SchemaOutput } from '../schemas.ts'
-import { SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
 
 /** The route of cts-auth to which netqd reports the requests that presented an API token. */
 export const TOKEN_USE_PATH = '/v1/tokens/used'

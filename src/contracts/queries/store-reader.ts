@@ -1,3 +1,5 @@
+import type { PendingAgent } from '../../settings/enrollment/schema.ts'
+import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import type { Alert, AlertingStatus } from '../alerts/alert.ts'
 import type { PollStatus } from '../devices/poll-status.ts'
@@ -6,8 +8,6 @@ import type { Silence } from '../events/silence.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { BaselineRows } from '../protocol/baseline.ts'
 import type { ChangeLoss, ReportedLoss } from '../protocol/lost-changes.ts'
-import type { PendingAgent } from '../settings/enrollment.ts'
-import type { ValidationStatus } from '../settings/scheduled-validation.ts'
 
 /** The stored state of one agent. Times are in epoch milliseconds. */
 export interface AgentRecord {

@@ -1,8 +1,4 @@
-import {
-  type LimitOverrides,
-  resolveHistoryBytes,
-  resolveHistoryDays,
-} from '../../contracts/settings/limits.ts'
+import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../settings/limits/schema.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 

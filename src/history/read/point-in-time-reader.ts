@@ -11,7 +11,7 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../contracts/queries/store-reader.ts'
-import type { ValidationStatus } from '../../contracts/settings/scheduled-validation.ts'
+import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'

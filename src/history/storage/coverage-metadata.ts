@@ -1,5 +1,5 @@
 import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
-import type { LimitOverrides } from '../../contracts/settings/limits.ts'
+import type { LimitOverrides } from '../../settings/limits/schema.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 /** How far the log has been consumed. The property names are stored as keys of the `mark` table. */

@@ -1,6 +1,6 @@
 import type { z } from 'zod'
-import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
 import { parseCertificates } from '../../platform/net/trusted-cas.ts'
+import { PEM_MEDIA_TYPE } from '../../settings/framework/configuration.ts'
 import { toSingleLine } from './format.ts'
 
 const MAX_CA_CHARS = 32_000

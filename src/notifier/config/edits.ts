@@ -2,7 +2,7 @@ import type { Silence, SilenceEntry } from '../../contracts/events/silence.ts'
 import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
-import { MAX_CREATION_LEAD_MS } from '../../contracts/settings/named-setting.ts'
+import { MAX_CREATION_LEAD_MS } from '../../settings/framework/named-setting.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */

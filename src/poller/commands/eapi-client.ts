@@ -2,10 +2,10 @@ import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'no
 import type { Duplex } from 'node:stream'
 import { createSecureContext, type TLSSocket } from 'node:tls'
 import { DeviceUnreachableError, LoginRefusedError } from '../../collect/driver.ts'
-import type { PasswordLogin } from '../../contracts/devices/credential.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { connectTls, getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
+import type { PasswordLogin } from '../../settings/devices/credential.ts'
 import { describeLargeAnswer, describeSlowAnswer } from './limits.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { attempt } from '../../attempt.ts'
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
-import type { PasswordLogin } from '../../contracts/devices/credential.ts'
+import type { PasswordLogin } from '../../settings/devices/credential.ts'
 import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
 import { sendShowCommands } from './show-guard.ts'

@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream'
 import type { Client, ClientChannel } from 'ssh2'
 import { DeviceUnreachableError } from '../../collect/driver.ts'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
+import type { UserLogin } from '../../settings/devices/credential.ts'
 import { dialSsh } from './ssh-dialer.ts'
 import type { TransportOptions } from './transport.ts'
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, ClientChannel } from 'ssh2'
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
+import type { UserLogin } from '../../settings/devices/credential.ts'
 import { describeLargeAnswer, describeSlowAnswer } from './limits.ts'
 import type { CommandAnswer } from './runner.ts'
 import { dialSsh } from './ssh-dialer.ts'

@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Client } from 'ssh2'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
+import type { UserLogin } from '../../settings/devices/credential.ts'
 import { HostKeyError, logInBySsh, SshHandshakeError } from './ssh-login.ts'
 import type { TransportOptions } from './transport.ts'
 

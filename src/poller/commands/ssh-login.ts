@@ -7,8 +7,8 @@ import {
   LoginRefusedError,
   LoginWithheldError,
 } from '../../collect/driver.ts'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
 import { errorMessage } from '../../platform/log.ts'
+import type { UserLogin } from '../../settings/devices/credential.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 
 /**

@@ -1,5 +1,5 @@
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
+import type { UserLogin } from '../../settings/devices/credential.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
 import { sendShowCommands } from './show-guard.ts'
 import { SshConnection } from './ssh-connection.ts'

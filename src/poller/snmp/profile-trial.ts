@@ -5,7 +5,7 @@ import { testProfiles } from '../../collect/snmp/profiles/report.ts'
 import { parseSavedWalk, SavedWalkReader } from '../../collect/snmp/saved-walk.ts'
 import { SYSTEM_SCALARS } from '../../collect/snmp/system.ts'
 import { ConfigError, parseYamlFile, toConfigIssues } from '../../config/yaml-validation.ts'
-import { type Profiles, profilesSchema } from '../../contracts/devices/profile.ts'
+import { type Profiles, profilesSchema } from '../../settings/devices/profile.ts'
 
 /** The file may have other sections of `netq apply` too. */
 const fileSchema = z.object({ profiles: profilesSchema })

@@ -1,7 +1,7 @@
 import type { DeviceSession } from '../../collect/driver.ts'
 import type { ProfileSet } from '../../collect/snmp/profiles/profile-set.ts'
-import type { SnmpLogin } from '../../contracts/devices/credential.ts'
-import type { DeviceEndpoint } from '../../contracts/devices/device.ts'
+import type { SnmpLogin } from '../../settings/devices/credential.ts'
+import type { DeviceEndpoint } from '../../settings/devices/schema.ts'
 import { SnmpClient } from './client.ts'
 import { SnmpSession } from './session.ts'
 

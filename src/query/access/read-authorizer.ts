@@ -6,8 +6,8 @@ import {
   NODE_KEY_HEADER,
   parseNodeIdentity,
 } from '../../contracts/protocol/read-access.ts'
-import type { ReadAccessMode } from '../../contracts/settings/read-access.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import type { ReadAccessMode } from '../../settings/read-access/schema.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'
 import { AnonymousReaderLog } from './anonymous-reader-log.ts'

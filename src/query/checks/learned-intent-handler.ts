@@ -1,7 +1,6 @@
 import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
-import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../contracts/settings/intent.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import {
   createListShortener,
@@ -14,6 +13,7 @@ import { NodeAddresses } from '../../network/expectations/intent/node-addresses.
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
+import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'

@@ -1,7 +1,7 @@
-import { requireValidSelector } from '../../contracts/labels/selectors.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'

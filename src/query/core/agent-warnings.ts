@@ -2,13 +2,13 @@ import { type QueryWarning, queryWarnings } from '../../contracts/messages/query
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../contracts/messages/quota-reasons.ts'
 import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
-import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../contracts/settings/enrollment.ts'
 import {
   evaluateLiveness,
   hasClockSkew,
   isPolled,
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 

@@ -1,6 +1,6 @@
-import { requireSelectedHosts } from '../../contracts/labels/selectors.ts'
 import { formatWarnings } from '../../contracts/messages/query-warnings.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { requireSelectedHosts } from '../../settings/labels/selectors.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import type { QueryDataSources, QueryParams } from './handler.ts'

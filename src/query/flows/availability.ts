@@ -1,8 +1,8 @@
 import { UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
 import { mayIncludeNode } from '../../contracts/outages/node-list.ts'
 import type { Outage } from '../../contracts/outages/outage.ts'
-import type { IntentRule } from '../../contracts/settings/intent.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
+import type { IntentRule } from '../../settings/intent/schema.ts'
 import type { OutageReport } from '../outages/read-outages.ts'
 
 /** How a period divides for one flow. */

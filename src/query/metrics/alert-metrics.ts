@@ -5,7 +5,7 @@ import type {
   ContinuousCheckResult,
 } from '../../contracts/alerts/alert.ts'
 import type { Severity } from '../../contracts/events/notifications.ts'
-import type { ValidationResult } from '../../contracts/settings/scheduled-validation.ts'
+import type { ValidationResult } from '../../settings/validations/schema.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 /** The item is undefined if nothing evaluates alerts. */

@@ -1,9 +1,9 @@
 import { UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
 import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import type { OutageState } from '../../contracts/outages/outage.ts'
-import { type FLOW_ORIGINS, formatService, type IntentRule } from '../../contracts/settings/intent.ts'
 import type { Baseline } from '../../network/expectations/baseline.ts'
 import { listLearnedFlows, nameLearnedFlow } from '../../network/expectations/intent/learned-flows.ts'
+import { type FLOW_ORIGINS, formatService, type IntentRule } from '../../settings/intent/schema.ts'
 import { defineGauge, type MetricSet } from './metric-set.ts'
 
 interface FlowMetricItem {

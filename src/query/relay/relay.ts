@@ -10,7 +10,6 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
-import { toWireRequest } from '../../contracts/sites/site-query.ts'
 import { PinnedHttpsClient } from '../../http/client/pinned-pool.ts'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
@@ -19,6 +18,7 @@ import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
+import { toWireRequest } from '../../settings/sites/site-query.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import type { NodeCredentials } from './node-credentials.ts'

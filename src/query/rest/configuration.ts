@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
 import {
   type ApplyRequest,
   CONFIGURATION_TIMEOUT_MS,
   MAX_CONFIGURATION_BYTES,
   TOKEN_CONFIGURATION_PATH,
-} from '../../contracts/settings/configuration.ts'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
+} from '../../settings/framework/configuration.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'

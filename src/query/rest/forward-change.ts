@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
-import { MAX_CONFIGURATION_BYTES } from '../../contracts/settings/configuration.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { requireShallowJson } from '../../http/json-depth.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
+import { MAX_CONFIGURATION_BYTES } from '../../settings/framework/configuration.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { readBearerToken } from '../service/token-authenticator.ts'
 

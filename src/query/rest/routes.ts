@@ -1,11 +1,11 @@
 import { MAX_PAGE_ROWS } from '../../contracts/protocol/local-api.ts'
 import { type DocumentFormat, listDocumentFormats } from '../../contracts/queries/document-formats.ts'
-import { isSiteQuery } from '../../contracts/sites/site-query.ts'
 import {
   deriveQueryParameters,
   InvalidParametersError,
   type RestParameterMapping,
 } from '../../grammar/rest-parameters.ts'
+import { isSiteQuery } from '../../settings/sites/site-query.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'

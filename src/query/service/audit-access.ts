@@ -4,10 +4,10 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { READ_ONLY_USER_PREFIX } from '../../contracts/protocol/local-api.ts'
 import { builtinQueries, INTERNAL_QUERIES } from '../../contracts/queries/specs.ts'
-import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../contracts/settings/token-scopes.ts'
 import { isAdministrator } from '../../platform/accounts.ts'
 import type { PeerAccount } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../settings/api-tokens/scopes.ts'
 
 /** Decides who may read the audit log without an API token. It names accounts and their addresses. */
 export class AuditAccessPolicy {

@@ -10,13 +10,13 @@ import {
   hasLiveModel,
   usesLiveModel,
 } from '../../contracts/queries/specs.ts'
-import type { ApiToken } from '../../contracts/settings/api-token.ts'
-import { suppressionSetting } from '../../contracts/settings/check-suppression.ts'
-import { snapshotSetting } from '../../contracts/settings/named-snapshot.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { ApiToken } from '../../settings/api-tokens/schema.ts'
+import { snapshotSetting } from '../../settings/snapshots/schema.ts'
+import { suppressionSetting } from '../../settings/suppressions/schema.ts'
 import { openStatsStore } from '../../stats/backend.ts'
 import type { StatsStore } from '../../stats/store.ts'
 import { RedisConnectError, retryOnDisconnect } from '../../store/client/connection.ts'

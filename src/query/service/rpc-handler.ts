@@ -6,7 +6,6 @@ import { createProblem } from '../../contracts/messages/problem.ts'
 import { fromLegacyRequest } from '../../contracts/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { classifyQuery } from '../../contracts/queries/specs.ts'
-import { SITE_QUERY_PREFIX } from '../../contracts/sites/site-query.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import {
   abortResponse,
@@ -18,6 +17,7 @@ import {
 import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
+import { SITE_QUERY_PREFIX } from '../../settings/sites/site-query.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import type { QueryLatencyRecorder } from './latency-recorder.ts'
 import { type QueryQueues, type QueryScheduler, selectQueue } from './scheduler.ts'

@@ -2,15 +2,15 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import type { TokenUse } from '../../contracts/protocol/token-use.ts'
-import { type ApiToken, isExpiredToken } from '../../contracts/settings/api-token.ts'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import { HttpError } from '../../http/reply.ts'
+import type { Logger } from '../../platform/log.ts'
+import { type ApiToken, isExpiredToken } from '../../settings/api-tokens/schema.ts'
 import {
   DEFAULT_TOKEN_SCOPES,
   listRequiredScopes,
   type TokenScope,
-} from '../../contracts/settings/token-scopes.ts'
-import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import { HttpError } from '../../http/reply.ts'
-import type { Logger } from '../../platform/log.ts'
+} from '../../settings/api-tokens/scopes.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 const FAILURE_LOG_INTERVAL_MS = 60_000

@@ -1,7 +1,6 @@
 import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
-import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../contracts/settings/enrollment.ts'
 import {
   correctClockSkew,
   evaluateLiveness,
@@ -9,6 +8,7 @@ import {
   isPolled,
 } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
 import { findTable, getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'

@@ -1,10 +1,10 @@
-import { type Device, formatDeviceAddress } from '../../contracts/devices/device.ts'
-import { toHeldDevice } from '../../contracts/devices/device-hold.ts'
 import { DEVICE_STATE_LABELS } from '../../contracts/devices/device-state.ts'
-import { describeHold } from '../../contracts/devices/held-device.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
+import { toHeldDevice } from '../../settings/devices/device-hold.ts'
+import { describeHold } from '../../settings/devices/held-device.ts'
+import { type Device, formatDeviceAddress } from '../../settings/devices/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import {

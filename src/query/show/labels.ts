@@ -1,6 +1,6 @@
-import { listLabeledNodes, type NodeLabels } from '../../contracts/labels/node-labels.ts'
-import { LABEL_SOURCES } from '../../contracts/labels/stored-labels.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { listLabeledNodes, type NodeLabels } from '../../settings/labels/node-labels.ts'
+import { LABEL_SOURCES } from '../../settings/labels/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLabelSelector } from '../../text/net/node-selector.ts'

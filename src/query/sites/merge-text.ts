@@ -1,5 +1,5 @@
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { SITE_FAILURES } from '../../contracts/sites/failure.ts'
+import { SITE_FAILURES } from '../../settings/sites/failure.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { type ParsedTable, parseTableText } from '../../text/parse/table-text.ts'
 import { MAX_TOTAL_BYTES } from './answer.ts'

@@ -6,7 +6,7 @@ import {
   queryWarnings,
 } from '../../contracts/messages/query-warnings.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import type { SiteStatus } from '../../contracts/sites/failure.ts'
+import type { SiteStatus } from '../../settings/sites/failure.ts'
 import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
 import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'
 

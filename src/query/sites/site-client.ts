@@ -6,14 +6,14 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
-import type { SiteFailureKind } from '../../contracts/sites/failure.ts'
-import type { SiteAccess, SiteServer } from '../../contracts/sites/site.ts'
 import { PinnedHttpsClient, type PinnedRequest } from '../../http/client/pinned-pool.ts'
 import {
   describeConnectionError,
   IdentityMismatchError,
   requireServerIdentity,
 } from '../../http/client/server-identity.ts'
+import type { SiteFailureKind } from '../../settings/sites/failure.ts'
+import type { SiteAccess, SiteServer } from '../../settings/sites/schema.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import {
   type ByteBudget,

@@ -1,6 +1,6 @@
 import { AUDIT_CATEGORIES, type AuditCategory } from '../../contracts/events/audit.ts'
 import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
-import { resolveLimits } from '../../contracts/settings/limits.ts'
+import { resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAuditPage, readLimitsWithAuditDays } from '../../store/read/audit-log.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'

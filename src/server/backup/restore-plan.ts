@@ -1,14 +1,14 @@
 import type { Redis } from 'ioredis'
-import { listUsedCredentials } from '../../contracts/devices/device.ts'
 import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
 import type { RestoreAction } from '../../contracts/messages/restore-steps.ts'
 import type { RestoreMode } from '../../contracts/protocol/restore-staging.ts'
+import { listUsedCredentials } from '../../settings/devices/schema.ts'
 import {
   isChoiceAlwaysMarked,
   listRestoreItems,
   type RestoreItem,
-} from '../../contracts/settings/restore-rules.ts'
-import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
+} from '../../settings/framework/restore-rules.ts'
+import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'

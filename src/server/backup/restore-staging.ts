@@ -5,7 +5,7 @@ import type {
   RestoreStagingTarget,
   StagedRedisWrite,
 } from '../../contracts/protocol/restore-staging.ts'
-import { listRestoreItems } from '../../contracts/settings/restore-rules.ts'
+import { listRestoreItems } from '../../settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readAlertNotifications } from '../../store/read/alerts.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'

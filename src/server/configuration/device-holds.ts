@@ -1,7 +1,7 @@
-/** Decides which devices a request holds for an administrator (contracts/devices/device-hold.ts). */
+/** Decides which devices a request holds for an administrator (settings/devices/device-hold.ts). */
 
-import { type Device, listUsedCredentials } from '../../contracts/devices/device.ts'
-import { isTokenDevice } from '../../contracts/devices/device-hold.ts'
+import { isTokenDevice } from '../../settings/devices/device-hold.ts'
+import { type Device, listUsedCredentials } from '../../settings/devices/schema.ts'
 import type { PlanInputs } from './section.ts'
 
 type Route = Pick<Device, 'address' | 'jump' | 'credential' | 'jumpCredential'>

@@ -1,23 +1,23 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import { type Credential, type Login, MAX_CREDENTIALS } from '../../contracts/devices/credential.ts'
+import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import { type Credential, type Login, MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
+import { toHeldDevice } from '../../settings/devices/device-hold.ts'
+import { DRIVER_NAMES, describeLoginMismatch, getTransport } from '../../settings/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../settings/devices/fingerprint.ts'
+import type { HeldDevice } from '../../settings/devices/held-device.ts'
+import { findLoginType, LOGIN_TYPES } from '../../settings/devices/login-types.ts'
+import { parseLogin, readLoginValue } from '../../settings/devices/parse-login.ts'
 import {
   DEVICE_NAME_PATTERN,
   type Device,
   formatDeviceAddress,
   listUsedCredentials,
   MAX_DEVICES,
-} from '../../contracts/devices/device.ts'
-import { toHeldDevice } from '../../contracts/devices/device-hold.ts'
-import { DRIVER_NAMES, describeLoginMismatch, getTransport } from '../../contracts/devices/drivers.ts'
-import { parseDeviceFingerprint } from '../../contracts/devices/fingerprint.ts'
-import type { HeldDevice } from '../../contracts/devices/held-device.ts'
-import { findLoginType, LOGIN_TYPES } from '../../contracts/devices/login-types.ts'
-import { parseLogin, readLoginValue } from '../../contracts/devices/parse-login.ts'
-import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
-import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
-import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
+} from '../../settings/devices/schema.ts'
+import { PEM_MEDIA_TYPE } from '../../settings/framework/configuration.ts'
+import type { NamedSettingRecord } from '../../settings/framework/named-setting.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { chooseDriver, describeAgentName, parseDeviceEntry } from '../api/devices/device-entry.ts'
 import { type JumpFields, parseJumpFields } from '../api/devices/jump-entry.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { ObjectChange } from '../../contracts/settings/configuration.ts'
+import type { ObjectChange } from '../../settings/framework/configuration.ts'
 import { isList, toFields } from './document.ts'
 import type { Objects, Section } from './section.ts'
 

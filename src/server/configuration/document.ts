@@ -2,7 +2,7 @@
 
 import { z } from 'zod'
 import { loadYaml, yaml } from '../../config/yaml/library.ts'
-import type { FormSchema } from '../../contracts/settings/configuration.ts'
+import type { FormSchema } from '../../settings/framework/configuration.ts'
 import type { StoredConfiguration } from '../../store/settings/configuration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isJsonObject } from '../../text/parse/json.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { SETTING_NAME_PATTERN } from '../../contracts/settings/named-setting.ts'
+import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
 
 export const objectNameSchema = z
   .string()

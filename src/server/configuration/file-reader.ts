@@ -17,7 +17,7 @@ import {
   isSecretReference,
   SECRET_REFERENCE_PATTERN,
   type SecretSource,
-} from '../../contracts/settings/configuration.ts'
+} from '../../settings/framework/configuration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 import { documentSchema, isList, replaceSecrets, SECTIONS, toFields, versionSchema } from './document.ts'

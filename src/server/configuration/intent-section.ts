@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
-import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from '../../contracts/settings/intent.ts'
+import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from '../../settings/intent/schema.ts'
 import type { StoredConfiguration } from '../../store/settings/configuration.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { isJsonObject } from '../../text/parse/json.ts'

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import { labeledNameSchema, labelsSchema } from '../../contracts/labels/edit.ts'
-import { MAX_STORED_LABEL_CHARS, type StoredLabels } from '../../contracts/labels/stored-labels.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import { labeledNameSchema, labelsSchema } from '../../settings/labels/edit.ts'
+import { MAX_STORED_LABEL_CHARS, type StoredLabels } from '../../settings/labels/schema.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import { type PlanContext, refuse, type Section } from './section.ts'
 

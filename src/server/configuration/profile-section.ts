@@ -4,7 +4,7 @@ import {
   type Profile,
   profileSchema,
   type StoredProfile,
-} from '../../contracts/devices/profile.ts'
+} from '../../settings/devices/profile.ts'
 import { objectNameSchema } from './field-schemas.ts'
 import { mapObjects, type Problem, parseRecords, type Section, toRecordCall } from './section.ts'
 

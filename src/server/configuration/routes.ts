@@ -6,6 +6,7 @@ import { validateRequest } from '../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import type { Logger } from '../../platform/log.ts'
 import {
   APPLY_PATH,
   type ApplyRequest,
@@ -14,8 +15,7 @@ import {
   formatApplyResult,
   MAX_CONFIGURATION_BYTES,
   TOKEN_CONFIGURATION_PATH,
-} from '../../contracts/settings/configuration.ts'
-import type { Logger } from '../../platform/log.ts'
+} from '../../settings/framework/configuration.ts'
 import { readStoredConfiguration, type StoredConfiguration } from '../../store/settings/configuration.ts'
 import { readAgentHosts } from '../../store/settings/devices.ts'
 import { toSafeJson } from '../../text/format/json.ts'

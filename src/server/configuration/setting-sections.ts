@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { CONFIGURABLE_SETTINGS, type FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import {
   historyTableNames,
   LIMIT_DEFINITIONS,
@@ -10,8 +11,7 @@ import {
   PER_TABLE_LIMITS,
   toLimitCliName,
   toLimitHashField,
-} from '../../contracts/settings/limits.ts'
-import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
+} from '../../settings/limits/schema.ts'
 import { describeChoice } from './field-schemas.ts'
 import type { Objects, PlanContext, Section } from './section.ts'
 

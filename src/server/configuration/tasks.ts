@@ -1,4 +1,4 @@
-import type { ApplyRequest } from '../../contracts/settings/configuration.ts'
+import type { ApplyRequest } from '../../settings/framework/configuration.ts'
 import type { StoredConfiguration } from '../../store/settings/configuration.ts'
 import { buildJsonSchema, exportDocument, formatDocument } from './document.ts'
 import { planConfiguration } from './plan.ts'

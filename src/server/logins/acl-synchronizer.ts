@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
 import { AGENT_USER_PREFIX } from '../../contracts/protocol/agent-login.ts'
-import type { StoreAccessMode } from '../../contracts/settings/store-access.ts'
+import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import { POLLER_USER } from '../../store/client/constants.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'

@@ -3,9 +3,9 @@ import { formatServerHost, parseServerHosts, type ServerHost } from '../../contr
 import type { AuditEvent } from '../../contracts/events/audit.ts'
 import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
 import { parseNodeIdentity } from '../../contracts/protocol/read-access.ts'
-import { REVOKED_OWNER } from '../../contracts/settings/store-access.ts'
 import { readIfRegularFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { REVOKED_OWNER } from '../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 

@@ -7,7 +7,7 @@ import {
 } from '../../contracts/protocol/probe-assignment.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
-import type { IntentRule } from '../../contracts/settings/intent.ts'
+import type { IntentRule } from '../../settings/intent/schema.ts'
 import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import type { Endpoint } from './endpoints.ts'

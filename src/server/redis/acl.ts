@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../config/secrets.ts'
-import type { StoreAccessMode } from '../../contracts/settings/store-access.ts'
+import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,

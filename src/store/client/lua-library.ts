@@ -1,15 +1,15 @@
 import type { Redis } from 'ioredis'
 import { MAX_DOCUMENT_BYTES } from '../../contracts/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
-import { LIMIT_DEFINITIONS } from '../../contracts/settings/limits.ts'
-import { TOKEN_AUTHOR_PREFIX } from '../../contracts/settings/named-setting.ts'
+import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
+import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import {
   isChoiceAlwaysMarked,
   listRestoreItems,
   type RestoreItem,
-} from '../../contracts/settings/restore-rules.ts'
-import { SCALAR_SETTINGS } from '../../contracts/settings/scalar-settings.ts'
-import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
+} from '../../settings/framework/restore-rules.ts'
+import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
+import { LIMIT_DEFINITIONS } from '../../settings/limits/schema.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'

@@ -7,7 +7,7 @@ local DEFAULT_HEARTBEAT_MS = 30000
 -- been silent for at least this long (contracts/protocol/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
--- retried for a minute can be evicted, and it expires after ten (contracts/settings/enrollment.ts). Agents
+-- retried for a minute can be evicted, and it expires after ten (settings/enrollment/schema.ts). Agents
 -- retry every 10 s; an entry is rewritten at most every 5 s, so that a flood of hellos is not a flood of
 -- writes. The list is swept at most every 10 s, which takes 1.2 ms for 1,000 entries (a hello takes 17 us,
 -- even a rejected one).

@@ -2,7 +2,7 @@
 
 -- The version of the key layout. server/backup/store-summary.ts checks it before a restore.
 local FORMAT_VERSION = '@FORMAT@'
--- The function name, hash, field and initial value of each setting in contracts/settings/scalar-settings.ts.
+-- The function name, hash, field and initial value of each setting in settings/framework/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...

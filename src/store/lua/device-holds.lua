@@ -1,4 +1,4 @@
--- Holds the devices of API tokens when their credential is replaced (contracts/devices/device-hold.ts).
+-- Holds the devices of API tokens when their credential is replaced (settings/devices/device-hold.ts).
 
 local function is_same_value(a, b)
   if type(a) ~= 'table' or type(b) ~= 'table' then return a == b end

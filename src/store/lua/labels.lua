@@ -1,7 +1,7 @@
 -- The labels that are set on the servers. Called by cts-auth on the master.
 
 -- netq_labels previous-revision revision text
--- Replaces all labels (contracts/labels/stored-labels.ts), unless they have changed since the caller read
+-- Replaces all labels (settings/labels/schema.ts), unless they have changed since the caller read
 -- them. Returns OK, or otherwise TAKEN.
 local function replace_labels(_, args)
   local hash = CONTROL .. 'labels'

@@ -1,7 +1,7 @@
 -- The agents' logins, from which each server's cts-auth creates Redis users (server/logins/README.md).
 
 local LOGINS, REVOKED, DEPARTED = DATA .. 'logins', CONTROL .. 'revoked', CONTROL .. 'departed'
--- The owner of a hostname whose agent was revoked (contracts/settings/store-access.ts). No digest starts with
+-- The owner of a hostname whose agent was revoked (settings/store-access/schema.ts). No digest starts with
 -- it.
 local REVOKED_OWNER = 'revoked'
 

@@ -74,7 +74,7 @@
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
 |                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
 |                          |        | drill                 | 1 while the store holds a restore drill
-|                          |        | <setting>             | a scalar setting (contracts/settings/scalar-settings.ts)
+|                          |        | <setting>             | a scalar setting (settings/framework/scalar-settings.ts)
 |                          |        | <setting>-chosen      | 1 once an operator has set it
 | CONTROL events           | STREAM | from to epoch why     | a change of master
 |                          |        | last                  | the heartbeat before it
@@ -100,7 +100,7 @@
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
 | CONTROL scalars-changed  | -      |                       | never stored: it exists only within announce_scalars
-| CONTROL limits           | HASH   | <limit>               | an operator's override (contracts/settings/limits.ts)
+| CONTROL limits           | HASH   | <limit>               | an operator's override (settings/limits/schema.ts)
 | CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
 | CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
@@ -110,13 +110,13 @@
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
-| CONTROL devices          | HASH   | <host>                | a polled device, as JSON (contracts/devices/device.ts)
+| CONTROL devices          | HASH   | <host>                | a polled device, as JSON (settings/devices/schema.ts)
 | CONTROL profiles         | HASH   | <name>                | an operator's hardware profile, as JSON
 | CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON
 | CONTROL checks           | HASH   | blueprint             | the expected cabling
 |                          |        | own <ip>              | that server's custom checks
-| CONTROL intent           | HASH   | rules                 | the declared intent (contracts/settings/intent.ts)
-| CONTROL labels           | HASH   | revision text         | the nodes' labels (contracts/labels/stored-labels.ts)
+| CONTROL intent           | HASH   | rules                 | the declared intent (settings/intent/schema.ts)
+| CONTROL labels           | HASH   | revision text         | the nodes' labels (settings/labels/schema.ts)
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
 | CONTROL probes           | HASH   | <host>                | its assignment (contracts/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve

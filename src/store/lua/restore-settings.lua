@@ -1,6 +1,6 @@
 -- What a restore (restore.lua) does with the settings.
 
--- The key, field and rule of each item in contracts/settings/restore-rules.ts. A scalar setting also has the
+-- The key, field and rule of each item in settings/framework/restore-rules.ts. A scalar setting also has the
 -- value of a new cluster, which is empty for none.
 local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
 

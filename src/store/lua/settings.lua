@@ -6,7 +6,7 @@ local DEFAULT_MAX_RECORDS = 100
 
 -- netq_token <hash> add name field record [max-records]
 -- netq_token <hash> del name
--- Adds or deletes a named JSON record in a setting's hash (contracts/settings/registry.ts) or in
+-- Adds or deletes a named JSON record in a setting's hash (settings/framework/registry.ts) or in
 -- enrolment-tokens. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
 -- FULL or UNKNOWN (no such name).
 -- netq_token <hash> replace name record previous

@@ -1,6 +1,6 @@
 import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../contracts/events/audit.ts'
 import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
-import { type LimitOverrides, resolveLimits } from '../../contracts/settings/limits.ts'
+import { type LimitOverrides, resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 const PAGE_ENTRIES = 1000

@@ -3,7 +3,7 @@ import {
   type LabelAssignment,
   NO_STORED_LABELS,
   type StoredLabels,
-} from '../../contracts/labels/stored-labels.ts'
+} from '../../settings/labels/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 export interface LabelRevision {

@@ -3,7 +3,7 @@ import { computeHeartbeatTimeoutMs } from '../../contracts/protocol/heartbeat-ti
 import { MisreadDetector } from '../../contracts/protocol/misread-counters.ts'
 import { isSampleStale } from '../../contracts/protocol/samples.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
-import type { MeasurementFeed, SampleFeed, TableFeed } from '../../contracts/thresholds/events.ts'
+import type { MeasurementFeed, SampleFeed, TableFeed } from '../../settings/thresholds/events.ts'
 import {
   type HostMeasurements,
   type Measurement,
@@ -15,7 +15,7 @@ import {
   measureResources,
   measureSensorStates,
   measureSensors,
-} from '../../contracts/thresholds/measurements.ts'
+} from '../../settings/thresholds/measurements.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

@@ -1,7 +1,7 @@
-import type { Credential } from '../../contracts/devices/credential.ts'
-import type { Device } from '../../contracts/devices/device.ts'
 import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
-import { type Profiles, storedProfileSchema } from '../../contracts/devices/profile.ts'
+import type { Credential } from '../../settings/devices/credential.ts'
+import { type Profiles, storedProfileSchema } from '../../settings/devices/profile.ts'
+import type { Device } from '../../settings/devices/schema.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 

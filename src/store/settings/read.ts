@@ -1,22 +1,22 @@
 import { VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
-import type { CustomCheck } from '../../contracts/settings/custom-check.ts'
-import type { IntentRule } from '../../contracts/settings/intent.ts'
+import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
+import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import type {
   EnrollmentToken,
   NamedSettingRecord,
   SettingStorage,
-} from '../../contracts/settings/named-setting.ts'
-import { TRACE_CHECK, toTraceRules } from '../../contracts/settings/saved-trace.ts'
-import { enrollmentSetting } from '../../contracts/settings/scalar-settings.ts'
+} from '../../settings/framework/named-setting.ts'
+import { enrollmentSetting } from '../../settings/framework/scalar-settings.ts'
+import type { IntentRule } from '../../settings/intent/schema.ts'
+import { withDefaultRules } from '../../settings/thresholds/defaults.ts'
+import { type ThresholdRule, thresholdSetting } from '../../settings/thresholds/schema.ts'
+import { TRACE_CHECK, toTraceRules } from '../../settings/validations/saved-trace.ts'
 import {
   type ValidationResult,
   type ValidationStatus,
   validationSetting,
   withBuiltinValidations,
-} from '../../contracts/settings/scheduled-validation.ts'
-import { withDefaultRules } from '../../contracts/thresholds/defaults.ts'
-import { type ThresholdRule, thresholdSetting } from '../../contracts/thresholds/rule.ts'
-import type { ExpectedCable } from '../../text/net/expected-cable.ts'
+} from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { formatClusterField } from '../read/alerts.ts'
 import { readScalarSetting } from './scalar.ts'

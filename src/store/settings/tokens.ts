@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../contracts/settings/api-token.ts'
+import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../settings/api-tokens/schema.ts'
 import { API_TOKEN_PATTERN } from '../../text/net/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readNamedRecord } from './read.ts'

@@ -1,6 +1,4 @@
 import type { Redis } from 'ioredis'
-import { MAX_CREDENTIALS } from '../../contracts/devices/credential.ts'
-import { MAX_DEVICES } from '../../contracts/devices/device.ts'
 import { MAX_AUDIT_ENTRIES } from '../../contracts/events/audit.ts'
 import { isMissingFunction } from '../../contracts/messages/write-errors.ts'
 import { acknowledgmentOutcomeSchema } from '../../contracts/protocol/alert-acknowledgment.ts'
@@ -12,15 +10,17 @@ import type {
   SettingKind,
   SettingWriteResult,
 } from '../../contracts/protocol/setting-writes.ts'
-import { LIMIT_DEFINITIONS, toLimitHashField } from '../../contracts/settings/limits.ts'
-import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
-import { type NamedSettingEdit, STORED_SETTINGS } from '../../contracts/settings/registry.ts'
-import { decodeScalarValue, type ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
+import { MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
+import { MAX_DEVICES } from '../../settings/devices/schema.ts'
+import type { NamedSettingRecord } from '../../settings/framework/named-setting.ts'
+import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
+import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import {
   enrollmentSetting,
   SCALAR_SETTINGS,
   type ScalarSettingName,
-} from '../../contracts/settings/scalar-settings.ts'
+} from '../../settings/framework/scalar-settings.ts'
+import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'
 

@@ -2,10 +2,10 @@ import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
+import { type ExpectedCable, readCableOptions } from '../../settings/blueprint/schema.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { type ExpectedCable, readCableOptions } from '../../text/net/expected-cable.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
 import {
   isSamePortName,

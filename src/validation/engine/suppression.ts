@@ -1,5 +1,5 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { type CheckSuppression, compileFailureMatcher } from '../../contracts/settings/check-suppression.ts'
+import { type CheckSuppression, compileFailureMatcher } from '../../settings/suppressions/schema.ts'
 import { compileHostMatcher, type LabelLookup } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'

@@ -1,10 +1,10 @@
 import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
-import { ALL_PORTS, type IntentRule, includesPort, parsePortRange } from '../../contracts/settings/intent.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan } from '../../network/expectations/intent/rule-plan.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
+import { ALL_PORTS, type IntentRule, includesPort, parsePortRange } from '../../settings/intent/schema.ts'
 import type { PairList } from '../engine/types.ts'
 import type { FailedFlow } from '../reachability/failed-pairs.ts'
 

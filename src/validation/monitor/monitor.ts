@@ -9,12 +9,12 @@ import {
 import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
-import type { CheckSuppression } from '../../contracts/settings/check-suppression.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
 import { describeDevice, type NetworkState } from '../../network/state/network-state.ts'
+import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
 import { interfacesCheck } from '../checks/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
 import {

@@ -6,7 +6,7 @@ import {
   type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
-} from '../../../src/contracts/settings/scheduled-validation.ts'
+} from '../../../src/settings/validations/schema.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'

@@ -21,8 +21,8 @@ import { until } from '../../support/until.ts'
 /** Loads a second copy of the product, whose registry has one more setting. The static imports lack it. */
 async function loadWithNewSetting() {
   vi.resetModules()
-  const { defineScalarSetting } = await import('../../../src/contracts/settings/scalar-setting.ts')
-  const { SCALAR_SETTINGS } = await import('../../../src/contracts/settings/scalar-settings.ts')
+  const { defineScalarSetting } = await import('../../../src/settings/framework/scalar-setting.ts')
+  const { SCALAR_SETTINGS } = await import('../../../src/settings/framework/scalar-settings.ts')
   SCALAR_SETTINGS.push(
     defineScalarSetting({
       name: 'night-mode',

@@ -8,8 +8,8 @@ import {
 } from '../../../lab/snmp/fake-agent.ts'
 import { V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/collect/driver.ts'
-import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
+import type { SnmpLogin } from '../../../src/settings/devices/credential.ts'
 
 const UPTIME = '1.3.6.1.2.1.1.3.0'
 const A = '1.3.6.1.4.1.9.1'

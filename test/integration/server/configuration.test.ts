@@ -3,7 +3,6 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { LoginWithheldError } from '../../../src/collect/driver.ts'
 import { configurationEditSchema } from '../../../src/contracts/protocol/configuration-edit.ts'
-import { formatApplyResult } from '../../../src/contracts/settings/configuration.ts'
 import { DeviceDirectory } from '../../../src/poller/device-directory.ts'
 import { DeviceDrivers } from '../../../src/poller/drivers.ts'
 import {
@@ -12,6 +11,7 @@ import {
   formatDocument,
 } from '../../../src/server/configuration/document.ts'
 import { planConfiguration } from '../../../src/server/configuration/plan.ts'
+import { formatApplyResult } from '../../../src/settings/framework/configuration.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../src/store/client/local-connection.ts'
 import { readLimitsWithAuditDays } from '../../../src/store/read/audit-log.ts'

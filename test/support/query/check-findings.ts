@@ -1,4 +1,4 @@
-import type { ExpectedCable } from '../../../src/text/net/expected-cable.ts'
+import type { ExpectedCable } from '../../../src/settings/blueprint/schema.ts'
 import type { FakeNetwork } from './fake-network.ts'
 import { NOW, show } from './fake-reader.ts'
 

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/collect/driver.ts'
-import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
-import { SNMP_AUTH_PROTOCOLS, SNMP_PRIVACY_PROTOCOLS } from '../../../src/contracts/devices/login-types.ts'
 import { SnmpClient } from '../../../src/poller/snmp/client.ts'
+import type { SnmpLogin } from '../../../src/settings/devices/credential.ts'
+import { SNMP_AUTH_PROTOCOLS, SNMP_PRIVACY_PROTOCOLS } from '../../../src/settings/devices/login-types.ts'
 
 const SYS_NAME = '1.3.6.1.2.1.1.5.0'
 const SYS_OR_ID = '1.3.6.1.2.1.1.9.1.2'

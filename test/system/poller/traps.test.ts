@@ -8,9 +8,9 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
 import { PDU, readEnvelope } from '../../../src/poller/snmp/transport/envelope.ts'
 import { TrapReceiver } from '../../../src/poller/snmp/trap-receiver.ts'
+import type { SnmpLogin } from '../../../src/settings/devices/credential.ts'
 import { recordingLog } from '../../support/agent/helpers.ts'
 
 const LINK_DOWN = ['0', '1.3.6.1.6.3.1.1.5.3', '1.3.6.1.2.1.2.2.1.1.7', 'i', '7']

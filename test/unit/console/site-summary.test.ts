@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { SiteStatus } from '../../../src/contracts/sites/failure.ts'
+import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import { summarizeSites } from '../../../web/pages/sites/site-summary.ts'
 
 const checks = [{ check: 'bgp', verdict: 'passed', judged: 1, failed: 0, unknown: 0 }]

@@ -20,14 +20,31 @@ const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'flows', 'che
   (name) => `validation/${name}`,
 )
 
-/** The directories that each directory may import, besides itself. */
+/**
+ * In src/settings, the role of a file is its layer, whichever setting it belongs to: `server` runs only in
+ * cts-auth, `cli` only in the CLI, and `shared` anywhere, without I/O.
+ */
+function findSettingsRole(file: string): string {
+  if (/\/(server\/|sections?\.ts$)/.test(file)) return 'server'
+  return /\/(cli\/|commands\.ts$)/.test(file) ? 'cli' : 'shared'
+}
+
+/** The directories that each directory may import, besides itself. `contracts` implies `settings/shared`. */
 const allowedImports: Record<string, readonly string[]> = {
+  'src/settings/server': [
+    ...['server/api', 'server/configuration', 'server/audit', 'server/auth', 'server/control'],
+    ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'notifier'],
+    ...['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
+  ],
+  'src/settings/cli': ['cli', 'grammar', 'tables', 'contracts', 'config', 'platform', 'text'],
+  'src/settings/shared': ['contracts', 'tables', 'config', 'text'],
   'src/server/api': [
+    'settings/server',
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['server/audit', 'server/auth', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
   ],
   'src/server/configuration': [
-    ...['server/api', 'server/audit', 'notifier'],
+    ...['settings/server', 'server/api', 'server/audit', 'notifier'],
     ...['store', 'contracts', 'config', 'platform', 'text'],
   ],
   'src/server/control': [
@@ -115,7 +132,7 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/console': ['cli', 'http', 'contracts', 'platform', 'text'],
   'src/mcp': ['cli', 'grammar', 'tables', 'contracts', 'platform', 'text'],
-  'src/cli': ['grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
+  'src/cli': ['settings/cli', 'grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
   'src/store': ['contracts', 'tables', 'config', 'platform', 'text'],
   'src/http': ['contracts', 'platform', 'text'],
   'src/config': ['platform', 'text'],
@@ -151,7 +168,10 @@ function listImports(from: string, text: string): Import[] {
 /** Layers are the directories of `src`, those of its three divided ones, or a top-level directory. */
 const layerDepth = (file: string) =>
   /^src\/(server|network|validation)\//.test(file) ? 3 : file.startsWith('src/') ? 2 : 1
-const findLayer = (file: string) => file.split('/', layerDepth(file)).join('/')
+const findLayer = (file: string) =>
+  file.startsWith('src/settings/')
+    ? `src/settings/${findSettingsRole(file)}`
+    : file.split('/', layerDepth(file)).join('/')
 
 const isCommon = (part: string) => /^src\/[^/]+\.ts$/.test(part)
 
@@ -161,7 +181,9 @@ function isUpward({ from, to, typeOnly }: Import): boolean {
   if (part === target || wiring.includes(part)) return false
   // Table types and the files directly in src are available to all layers.
   if ((typeOnly && target === 'src/tables') || isCommon(target)) return false
-  return !allowedImports[part]?.some((name) => target === `src/${name}`)
+  const allowed = allowedImports[part] ?? []
+  if (target === 'src/settings/shared') return part !== 'src/contracts' && !allowed.includes('contracts')
+  return !allowed.some((name) => target === `src/${name}`)
 }
 
 /** Returns the import lines of the first cycle, or an empty list. */
@@ -284,6 +306,19 @@ describe('the layer rules', () => {
     expect(upward('src/text/a.ts', `const x = await import('../platform/x.ts')`)).toBe(true)
     expect(upward('src/x.ts', `import { x } from './text/x.ts'`)).toBe(true)
     expect(upward('src/store/a.ts', `import { x } from '../../lab/x.ts'`)).toBe(true)
+  })
+
+  it('tell the files of a setting apart by their role', () => {
+    const readsStore = `import { x } from '../../store/x.ts'`
+    expect(upward('src/settings/a/section.ts', readsStore)).toBe(false)
+    expect(upward('src/settings/a/schema.ts', readsStore)).toBe(true)
+    expect(upward('src/settings/a/commands.ts', readsStore)).toBe(true)
+    expect(upward('src/settings/a/commands.ts', `import { x } from './server/x.ts'`)).toBe(true)
+    expect(upward('src/settings/a/schema.ts', `import { x } from './commands.ts'`)).toBe(true)
+    expect(upward('src/settings/a/server/b.ts', `import { x } from '../cli/x.ts'`)).toBe(true)
+    expect(upward('src/agent/a.ts', `import { x } from '../settings/a/schema.ts'`)).toBe(false)
+    expect(upward('src/agent/a.ts', `import { x } from '../settings/a/section.ts'`)).toBe(true)
+    expect(upward('src/text/a.ts', `import { x } from '../settings/a/schema.ts'`)).toBe(true)
   })
 
   it('allow downward imports', () => {

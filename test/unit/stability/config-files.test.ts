@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { parseCablingBlueprint } from '../../../src/config/cabling-blueprint.ts'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { selectCheckFiles } from '../../../src/config/yaml-files.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { CustomCheckLoader } from '../../../src/query/checks/custom/loader.ts'
+import { parseCablingBlueprint } from '../../../src/settings/blueprint/parse.ts'
 import { listCases, readCase } from '../../fixtures/releases/config/read-corpus.mjs'
 
 /** The files that the agent of each release leaves on a node, as far as they tell the releases apart. */

@@ -1,4 +1,4 @@
-import type { SiteStatus } from '../../../src/contracts/sites/failure.ts'
+import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
 import {

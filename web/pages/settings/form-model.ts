@@ -1,6 +1,6 @@
 /** Derives the fields of a form from the JSON Schema of the configuration file. */
 
-import { type FormSchema, isSecretReference } from '../../../src/contracts/settings/configuration.ts'
+import { type FormSchema, isSecretReference } from '../../../src/settings/framework/configuration.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 /** What the user has typed, by the key of each field. The server converts it to numbers and lists. */

@@ -5,7 +5,7 @@ import {
   type FormSchema,
   formatApplyResult,
   isSecretReference,
-} from '../../../src/contracts/settings/configuration.ts'
+} from '../../../src/settings/framework/configuration.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { fetchConsoleJson } from '../../lib/api.ts'
 import { useInitialFocus } from '../../lib/use-initial-focus.ts'

@@ -3,7 +3,7 @@ import {
   type ApplyResult,
   type FormSchema,
   formatApplyResult,
-} from '../../../src/contracts/settings/configuration.ts'
+} from '../../../src/settings/framework/configuration.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { useFetch, useSession } from '../../lib/api.ts'

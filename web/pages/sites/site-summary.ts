@@ -9,7 +9,7 @@ import {
   evaluateNetwork,
   type NetworkVerdict,
 } from '../../../src/contracts/alerts/network-verdict.ts'
-import type { SiteStatus } from '../../../src/contracts/sites/failure.ts'
+import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import { describeSiteFailure, extractSiteResponse, type SitesResponse } from '../../lib/sites.ts'
 
 export interface SiteSummary extends NetworkVerdict {

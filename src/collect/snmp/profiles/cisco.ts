@@ -1,4 +1,4 @@
-import type { Profiles } from '../../../contracts/devices/profile.ts'
+import type { Profiles } from '../../../settings/devices/profile.ts'
 import { defineVendorColumns, ENTITY, ENVMON_STATES, IS_POWER_SUPPLY, toVendorOid } from './standard.ts'
 
 /** The other pools are small, and full by design. */

@@ -1,4 +1,4 @@
-import type { Profiles } from '../../../contracts/devices/profile.ts'
+import type { Profiles } from '../../../settings/devices/profile.ts'
 import { defineVendorColumns, ENVMON_STATES, toVendorOid } from './standard.ts'
 
 const OS10_STATES = { 1: 'ok', 2: 'bad (down)', 6: 'empty', 7: 'bad (down)', 8: 'bad (failed)' }

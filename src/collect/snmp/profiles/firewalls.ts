@@ -1,4 +1,4 @@
-import type { Profiles } from '../../../contracts/devices/profile.ts'
+import type { Profiles } from '../../../settings/devices/profile.ts'
 import {
   defineVendorColumns,
   ENTITY_STATE_SENSORS,

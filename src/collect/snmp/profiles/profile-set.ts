@@ -1,4 +1,4 @@
-import type { Profile, Profiles } from '../../../contracts/devices/profile.ts'
+import type { Profile, Profiles } from '../../../settings/devices/profile.ts'
 import { CISCO_PROFILES } from './cisco.ts'
 import { DELL_PROFILES } from './dell.ts'
 import { FIREWALL_PROFILES } from './firewalls.ts'

@@ -1,4 +1,4 @@
-import type { Profiles } from '../../../contracts/devices/profile.ts'
+import type { Profiles } from '../../../settings/devices/profile.ts'
 import { defineVendorColumns, ENTITY, MAIN_MEMORY, toVendorOid } from './standard.ts'
 
 /** The first arc of an index is the kind of component. */

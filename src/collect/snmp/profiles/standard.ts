@@ -1,6 +1,6 @@
 /** What every device is asked for after its own profile, and the parts that several makes share. */
 
-import type { BgpSource, Profile, SensorSource } from '../../../contracts/devices/profile.ts'
+import type { BgpSource, Profile, SensorSource } from '../../../settings/devices/profile.ts'
 import { ENTITY_ENTRY } from '../inventory.ts'
 import { defineColumns, ENTERPRISES, MIB_2 } from '../mib-reader.ts'
 

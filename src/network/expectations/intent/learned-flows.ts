@@ -1,6 +1,6 @@
 /** Turns the flows of the baseline into rules. */
 
-import type { IntentRule } from '../../../contracts/settings/intent.ts'
+import type { IntentRule } from '../../../settings/intent/schema.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { formatIp, isLinkLocal, isPrivate, isRoutable } from '../../../text/net/ip.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'

@@ -1,4 +1,4 @@
-import { type IntentRule, omitStartTime } from '../../../contracts/settings/intent.ts'
+import { type IntentRule, omitStartTime } from '../../../settings/intent/schema.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
 import { findSelectorProblem } from '../../../text/net/node-selector.ts'

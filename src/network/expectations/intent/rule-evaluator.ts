@@ -1,4 +1,4 @@
-import { ALL_PORTS } from '../../../contracts/settings/intent.ts'
+import { ALL_PORTS } from '../../../settings/intent/schema.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { EvaluationContext } from '../../evaluate/context.ts'

@@ -1,4 +1,4 @@
-import { ALL_PORTS, type IntentRule, parsePortRange } from '../../../contracts/settings/intent.ts'
+import { ALL_PORTS, type IntentRule, parsePortRange } from '../../../settings/intent/schema.ts'
 import { ipRuleTable } from '../../../tables/l3/ip-rule.ts'
 import { listPortBounds, type Ruleset } from '../../filtering/ruleset.ts'
 import type { Transport } from '../../forwarding/packet.ts'

@@ -1,4 +1,4 @@
-import { formatService, type IntentRule } from '../../../contracts/settings/intent.ts'
+import { formatService, type IntentRule } from '../../../settings/intent/schema.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { formatIp, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../../text/net/ip.ts'

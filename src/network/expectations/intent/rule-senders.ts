@@ -1,4 +1,4 @@
-import { formatService } from '../../../contracts/settings/intent.ts'
+import { formatService } from '../../../settings/intent/schema.ts'
 import type { SenderList } from '../../evaluate/expectation.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { SourceList } from '../../graph/source-list.ts'

@@ -1,4 +1,4 @@
-import { includesPort } from '../../../contracts/settings/intent.ts'
+import { includesPort } from '../../../settings/intent/schema.ts'
 import type { Deadline } from '../../evaluate/deadline.ts'
 import { followPaths } from '../../evaluate/trace-steps.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'

@@ -1,7 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import snmp, { type LibraryError, type Session, type Varbind } from 'net-snmp'
-import type { SnmpLogin } from '../../../contracts/devices/credential.ts'
+import type { SnmpLogin } from '../../../settings/devices/credential.ts'
 import { type Envelope, PDU, readEnvelope, SECURITY, VERSION } from './envelope.ts'
 import { LibrarySocket } from './library-socket.ts'
 import { getSecurity, toLibraryUser, waitForKeyTurn } from './usm.ts'

@@ -1,5 +1,5 @@
 import { DeviceUnreachableError, LoginRefusedError } from '../../../collect/driver.ts'
-import type { SnmpLogin } from '../../../contracts/devices/credential.ts'
+import type { SnmpLogin } from '../../../settings/devices/credential.ts'
 import { AddressResolver } from './address.ts'
 import { type Outcome, SnmpChannel, type SnmpRequest } from './channel.ts'
 

@@ -2,7 +2,7 @@
 
 import { createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import snmp, { type User } from 'net-snmp'
-import type { SnmpLogin } from '../../../contracts/devices/credential.ts'
+import type { SnmpLogin } from '../../../settings/devices/credential.ts'
 import { SECURITY } from './envelope.ts'
 
 export type UsmLogin = Extract<SnmpLogin, { type: 'snmp-v3' }>

@@ -1,6 +1,6 @@
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../../contracts/queries/check-specs.ts'
-import type { CustomTableCheck } from '../../../contracts/settings/custom-check.ts'
+import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'

@@ -1,5 +1,5 @@
 import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import type { CustomTableCheck } from '../../../contracts/settings/custom-check.ts'
+import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import type { FieldType, Row } from '../../../tables/core/table.ts'
 import { parseBooleanWord } from '../../../text/parse/boolean-word.ts'
 import {

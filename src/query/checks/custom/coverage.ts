@@ -3,7 +3,7 @@ import type {
   CustomCheck,
   CustomCheckCoverage,
   CustomTableCheck,
-} from '../../../contracts/settings/custom-check.ts'
+} from '../../../settings/custom-checks/schema.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { toPrintable } from '../../../text/format/table.ts'

@@ -11,8 +11,8 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import type { CustomCheck, CustomTableCheck } from '../../../contracts/settings/custom-check.ts'
-import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
+import type { CustomCheck, CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
+import { SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
 import { getFieldType, type Table } from '../../../tables/core/table.ts'
 import { findTable, publicTables } from '../../../tables/index.ts'
 import { findSelectorProblem, isNodePattern } from '../../../text/net/node-selector.ts'

@@ -12,8 +12,8 @@ import type {
   SettingKind,
   SettingWriteResult,
 } from '../../../contracts/protocol/setting-writes.ts'
-import type { ScalarSetting } from '../../../contracts/settings/scalar-setting.ts'
-import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../contracts/settings/scalar-settings.ts'
+import type { ScalarSetting } from '../../../settings/framework/scalar-setting.ts'
+import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../settings/framework/scalar-settings.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'

@@ -1,7 +1,7 @@
-import { describeSelectors, requireValidSelector } from '../../../contracts/labels/selectors.ts'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { AgentRecord } from '../../../contracts/queries/store-reader.ts'
+import { describeSelectors, requireValidSelector } from '../../../settings/labels/selectors.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { isLabelSelector } from '../../../text/net/node-selector.ts'
 import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'

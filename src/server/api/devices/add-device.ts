@@ -1,7 +1,7 @@
-import { getTransport } from '../../../contracts/devices/drivers.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { getTransport } from '../../../settings/devices/drivers.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import type { StreamingCommand } from '../core/stream-steps.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'

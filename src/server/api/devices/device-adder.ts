@@ -1,25 +1,25 @@
-import type { Credential } from '../../../contracts/devices/credential.ts'
-import {
-  type Device,
-  type DeviceEndpoint,
-  formatDeviceAddress,
-  MAX_DEVICES,
-} from '../../../contracts/devices/device.ts'
-import { isTokenDevice } from '../../../contracts/devices/device-hold.ts'
-import { DRIVERS, getTransport } from '../../../contracts/devices/drivers.ts'
-import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
   TEST_DEVICE_PATH,
   TEST_DEVICE_TIMEOUT_MS,
 } from '../../../contracts/devices/poller-api.ts'
-import type { Profiles } from '../../../contracts/devices/profile.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { callDaemon } from '../../../http/client/rpc-client.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import type { Credential } from '../../../settings/devices/credential.ts'
+import { isTokenDevice } from '../../../settings/devices/device-hold.ts'
+import { DRIVERS, getTransport } from '../../../settings/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../settings/devices/fingerprint.ts'
+import type { Profiles } from '../../../settings/devices/profile.ts'
+import {
+  type Device,
+  type DeviceEndpoint,
+  formatDeviceAddress,
+  MAX_DEVICES,
+} from '../../../settings/devices/schema.ts'
 import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'

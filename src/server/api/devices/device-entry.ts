@@ -1,14 +1,14 @@
 import { z } from 'zod'
-import type { Login } from '../../../contracts/devices/credential.ts'
-import { DEVICE_NAME_PATTERN } from '../../../contracts/devices/device.ts'
+import { safeTextSchema } from '../../../contracts/schemas.ts'
+import { isUnicastAddress } from '../../../platform/net/unicast.ts'
+import type { Login } from '../../../settings/devices/credential.ts'
 import {
   DRIVER_NAMES,
   type DriverName,
   describeLoginMismatch,
   listDriversForLogin,
-} from '../../../contracts/devices/drivers.ts'
-import { safeTextSchema } from '../../../contracts/schemas.ts'
-import { isUnicastAddress } from '../../../platform/net/unicast.ts'
+} from '../../../settings/devices/drivers.ts'
+import { DEVICE_NAME_PATTERN } from '../../../settings/devices/schema.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'
 import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname.ts'

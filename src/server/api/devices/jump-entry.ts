@@ -1,7 +1,7 @@
-import type { Login } from '../../../contracts/devices/credential.ts'
-import type { Device } from '../../../contracts/devices/device.ts'
-import { DRIVERS, type DriverName, describeLoginMismatch } from '../../../contracts/devices/drivers.ts'
-import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
+import type { Login } from '../../../settings/devices/credential.ts'
+import { DRIVERS, type DriverName, describeLoginMismatch } from '../../../settings/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../settings/devices/fingerprint.ts'
+import type { Device } from '../../../settings/devices/schema.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
 
 export type JumpFields = Pick<Device, 'jump' | 'jumpCredential' | 'jumpFingerprint'>

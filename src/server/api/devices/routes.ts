@@ -1,11 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import type { Credential } from '../../../contracts/devices/credential.ts'
-import type { Device } from '../../../contracts/devices/device.ts'
-import { isTokenDevice, toHeldDevice } from '../../../contracts/devices/device-hold.ts'
-import { getTransport } from '../../../contracts/devices/drivers.ts'
-import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
-import { describeHold } from '../../../contracts/devices/held-device.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
@@ -14,13 +8,19 @@ import {
   TEST_DEVICE_TIMEOUT_MS,
   TEST_PROFILE_PATH,
 } from '../../../contracts/devices/poller-api.ts'
-import { type Profiles, profilesSchema } from '../../../contracts/devices/profile.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { callDaemon } from '../../../http/client/rpc-client.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
+import type { Credential } from '../../../settings/devices/credential.ts'
+import { isTokenDevice, toHeldDevice } from '../../../settings/devices/device-hold.ts'
+import { getTransport } from '../../../settings/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../settings/devices/fingerprint.ts'
+import { describeHold } from '../../../settings/devices/held-device.ts'
+import { type Profiles, profilesSchema } from '../../../settings/devices/profile.ts'
+import type { Device } from '../../../settings/devices/schema.ts'
 import { parseProfiles, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'

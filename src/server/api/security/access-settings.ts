@@ -1,11 +1,11 @@
-import type { EnrollmentMode } from '../../../contracts/settings/enrollment.ts'
-import type { ReadAccessMode } from '../../../contracts/settings/read-access.ts'
+import type { EnrollmentMode } from '../../../settings/enrollment/schema.ts'
 import {
   clearTextSetting,
   enrollmentSetting,
   storeAccessSetting,
-} from '../../../contracts/settings/scalar-settings.ts'
-import type { StoreAccessMode } from '../../../contracts/settings/store-access.ts'
+} from '../../../settings/framework/scalar-settings.ts'
+import type { ReadAccessMode } from '../../../settings/read-access/schema.ts'
+import type { StoreAccessMode } from '../../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readReadAccess, readScalarSetting } from '../../../store/settings/scalar.ts'
 

@@ -4,16 +4,16 @@ import { type EmitProgress, type ProgressStep, progressSteps } from '../../../co
 import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../contracts/protocol/local-api.ts'
 import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../../../contracts/protocol/read-access.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import type { ScalarSetting } from '../../../contracts/settings/scalar-setting.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import type { ScalarSetting } from '../../../settings/framework/scalar-setting.ts'
 import {
   clearTextSetting,
   enrollmentSetting,
   readAccessSetting,
   type ScalarSettingName,
   storeAccessSetting,
-} from '../../../contracts/settings/scalar-settings.ts'
-import { errorMessage } from '../../../platform/log.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+} from '../../../settings/framework/scalar-settings.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'

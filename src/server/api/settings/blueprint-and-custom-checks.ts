@@ -5,8 +5,9 @@ import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest, UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../contracts/protocol/setting-writes.ts'
 import type { StoreReader } from '../../../contracts/queries/store-reader.ts'
-import type { CustomCheck, CustomCheckCoverage } from '../../../contracts/settings/custom-check.ts'
 import type { Logger } from '../../../platform/log.ts'
+import { type ExpectedCable, MAX_BLUEPRINT_UPLOAD_BYTES } from '../../../settings/blueprint/schema.ts'
+import type { CustomCheck, CustomCheckCoverage } from '../../../settings/custom-checks/schema.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import {
   BLUEPRINT_FIELD,
@@ -16,7 +17,6 @@ import {
 } from '../../../store/settings/read.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { type ExpectedCable, MAX_BLUEPRINT_UPLOAD_BYTES } from '../../../text/net/expected-cable.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
 import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
-import { listLabeledNodes } from '../../../contracts/labels/node-labels.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
@@ -12,9 +11,10 @@ import {
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
-} from '../../../contracts/settings/enrollment.ts'
-import { type EnrollmentToken, SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
-import { REVOKED_OWNER } from '../../../contracts/settings/store-access.ts'
+} from '../../../settings/enrollment/schema.ts'
+import { type EnrollmentToken, SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
+import { listLabeledNodes } from '../../../settings/labels/node-labels.ts'
+import { REVOKED_OWNER } from '../../../settings/store-access/schema.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'

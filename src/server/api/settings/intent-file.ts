@@ -8,14 +8,14 @@ import {
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
 import { findProbeProblem } from '../../../contracts/protocol/probe-assignment.ts'
+import { SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
 import {
   INTENT_PROTOCOLS,
   INTENT_RULE_KINDS,
   type IntentRule,
   MAX_INTENT_RULES,
   parsePortRange,
-} from '../../../contracts/settings/intent.ts'
-import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
+} from '../../../settings/intent/schema.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net/typed-address.ts'

@@ -9,7 +9,7 @@ import {
   type IntentRule,
   MAX_INTENT_UPLOAD_BYTES,
   omitStartTime,
-} from '../../../contracts/settings/intent.ts'
+} from '../../../settings/intent/schema.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import {
   type MasterForwardDeps,

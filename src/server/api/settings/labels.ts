@@ -1,6 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
+import type { CommandResult } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import {
   addLabels,
   deleteImportedLabels,
@@ -9,13 +14,8 @@ import {
   importLabels,
   type LabelState,
   labelRequestSchemas,
-} from '../../../contracts/labels/edit.ts'
-import { MAX_STORED_LABEL_CHARS } from '../../../contracts/labels/stored-labels.ts'
-import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+} from '../../../settings/labels/edit.ts'
+import { MAX_STORED_LABEL_CHARS } from '../../../settings/labels/schema.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import {
   type MasterForwardDeps,

@@ -15,7 +15,7 @@ import {
   parseTableLimits,
   resolveLimits,
   toLimitCliName,
-} from '../../../contracts/settings/limits.ts'
+} from '../../../settings/limits/schema.ts'
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {

@@ -4,13 +4,13 @@ import { changeSetting } from '../../../contracts/change-gate/storage.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
-import type { NamedSettingRecord, NamedSettingView } from '../../../contracts/settings/named-setting.ts'
+import type { NamedSettingRecord, NamedSettingView } from '../../../settings/framework/named-setting.ts'
 import {
   buildAddEdit,
   buildDeleteEdit,
   LISTED_SETTINGS,
   NAMED_SETTINGS,
-} from '../../../contracts/settings/registry.ts'
+} from '../../../settings/framework/registry.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'

@@ -12,8 +12,8 @@ import {
   type TokenCheck,
 } from '../../../contracts/protocol/node-setup.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import type { EnrollmentToken } from '../../../contracts/settings/named-setting.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import type { EnrollmentToken } from '../../../settings/framework/named-setting.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../../store/settings/tokens.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'

@@ -1,6 +1,5 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { QUERY_HTTPS_PORT } from '../../../contracts/protocol/local-api.ts'
-import type { SiteServer } from '../../../contracts/sites/site.ts'
 import { PinnedHttpsClient, readResponseBody } from '../../../http/client/pinned-pool.ts'
 import {
   describeConnectionError,
@@ -8,6 +7,7 @@ import {
   requireServerIdentity,
 } from '../../../http/client/server-identity.ts'
 import { connectTls } from '../../../platform/net/tls-connect.ts'
+import type { SiteServer } from '../../../settings/sites/schema.ts'
 import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseErrorResponse } from '../../../text/parse/error-response.ts'

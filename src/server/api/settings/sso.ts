@@ -4,15 +4,15 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { buildDeleteEdit, buildReplaceEdit } from '../../../contracts/settings/registry.ts'
+import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
+import { buildDeleteEdit, buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import {
   SSO_RECORD_NAME,
   type SsoOptions,
   type SsoSetting,
   ssoOptionsSchema,
   ssoSetting,
-} from '../../../contracts/settings/sso.ts'
-import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
+} from '../../../settings/sso/schema.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'

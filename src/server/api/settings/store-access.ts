@@ -1,7 +1,7 @@
 import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { REVOKED_OWNER } from '../../../contracts/settings/store-access.ts'
+import { REVOKED_OWNER } from '../../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../../store/settings/logins.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'

@@ -4,9 +4,9 @@ import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../contracts/settings/registry.ts'
-import { buildCoverageWarnings } from '../../../contracts/thresholds/coverage.ts'
-import { findDefaultRule } from '../../../contracts/thresholds/defaults.ts'
+import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../settings/framework/registry.ts'
+import { buildCoverageWarnings } from '../../../settings/thresholds/coverage.ts'
+import { findDefaultRule } from '../../../settings/thresholds/defaults.ts'
 import {
   changeRule,
   createRule,
@@ -15,9 +15,9 @@ import {
   splitScope,
   type ThresholdRequest,
   thresholdRequestSchema,
-} from '../../../contracts/thresholds/edit.ts'
-import { OBJECT_KINDS } from '../../../contracts/thresholds/events.ts'
-import { type ThresholdRule, thresholdSetting } from '../../../contracts/thresholds/rule.ts'
+} from '../../../settings/thresholds/edit.ts'
+import { OBJECT_KINDS } from '../../../settings/thresholds/events.ts'
+import { type ThresholdRule, thresholdSetting } from '../../../settings/thresholds/schema.ts'
 import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames, readNamedRecords } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'

@@ -3,8 +3,8 @@ import { TokenUseAggregator } from '../../../contracts/events/token-use-aggregat
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import type { SettingEdit } from '../../../contracts/protocol/setting-writes.ts'
 import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../contracts/protocol/token-use.ts'
-import { apiTokenSetting } from '../../../contracts/settings/api-token.ts'
 import { ChangeSignal } from '../../../platform/daemon/trigger.ts'
+import { apiTokenSetting } from '../../../settings/api-tokens/schema.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 
 /** A client that polls all day adds 24 entries to the audit log. */

@@ -1,4 +1,4 @@
-import { parseCablingBlueprint } from '../../../config/cabling-blueprint.ts'
+import { parseCablingBlueprint } from '../../../settings/blueprint/parse.ts'
 import { parseIntentFile } from './intent-file.ts'
 
 /** The parsers of the files that operators upload to cts-auth. */

@@ -9,7 +9,7 @@ import {
   type SsoFinishResponse,
   type SsoStartResponse,
 } from '../../../contracts/protocol/login.ts'
-import type { SsoSetting } from '../../../contracts/settings/sso.ts'
+import type { SsoSetting } from '../../../settings/sso/schema.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import type { SessionManager } from '../sessions.ts'
 import { identifyUser } from './identity.ts'

@@ -1,10 +1,10 @@
 import { type IncomingMessage, request } from 'node:http'
 import { Agent, request as secureRequest } from 'node:https'
 import type { CustomFetch } from 'openid-client'
-import { isConfidentialUrl } from '../../../contracts/settings/sso.ts'
 import { selectProxy } from '../../../http/client/proxy.ts'
 import { readBodyText } from '../../../platform/net/body.ts'
 import { trustSystemCas } from '../../../platform/net/trusted-cas.ts'
+import { isConfidentialUrl } from '../../../settings/sso/schema.ts'
 import { SsoRefusal } from './refusal.ts'
 
 /** Per request. A login makes up to four, and the console waits 25 s for it. */

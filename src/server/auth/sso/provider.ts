@@ -1,6 +1,6 @@
 import type { ClientAuth, Configuration, ServerMetadata } from 'openid-client'
-import { isConfidentialUrl, type SsoOptions } from '../../../contracts/settings/sso.ts'
 import { errorMessage } from '../../../platform/log.ts'
+import { isConfidentialUrl, type SsoOptions } from '../../../settings/sso/schema.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { type ClaimSets, hasGroupOverage, readGroups, readName } from './identity.ts'
 import type { PendingSsoLogin } from './pending-login.ts'

@@ -1,5 +1,5 @@
 import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../contracts/protocol/console-api.ts'
-import type { SsoOptions } from '../../../contracts/settings/sso.ts'
+import type { SsoOptions } from '../../../settings/sso/schema.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 
 /** Lists where the provider may send a browser. No request adds to this list, whatever its Host header. */

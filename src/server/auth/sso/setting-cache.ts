@@ -1,4 +1,4 @@
-import type { SsoSetting } from '../../../contracts/settings/sso.ts'
+import type { SsoSetting } from '../../../settings/sso/schema.ts'
 
 /** Reads the setting from the local store, and remembers it for the times when Redis is down or loading. */
 export class SsoSettingCache {

@@ -4,7 +4,6 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, truncateSync, w
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import type { LimitOverrides } from '../../../../src/contracts/settings/limits.ts'
 import {
   PLACEHOLDER_AGENT_STATUS,
   recordHostMembership,
@@ -25,6 +24,7 @@ import {
 } from '../../../../src/history/read/point-in-time-reader.ts'
 import { decodeChunk, encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
+import type { LimitOverrides } from '../../../../src/settings/limits/schema.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 const DAY_MS = 86_400_000

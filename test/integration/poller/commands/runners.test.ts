@@ -17,12 +17,12 @@ import {
   LoginWithheldError,
 } from '../../../../src/collect/driver.ts'
 import type { ShowCommand } from '../../../../src/collect/vendors/vendor.ts'
-import type { UserLogin } from '../../../../src/contracts/devices/credential.ts'
 import { EapiRunner } from '../../../../src/poller/commands/eapi-runner.ts'
 import { IdentityCheck } from '../../../../src/poller/commands/identity-check.ts'
 import type { TransportLimits } from '../../../../src/poller/commands/limits.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { SshRunner } from '../../../../src/poller/commands/ssh-runner.ts'
+import type { UserLogin } from '../../../../src/settings/devices/credential.ts'
 import { installSystemCas } from '../../../support/notifier/certificate.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((name): ShowCommand => ({ text: `show ${name}`, format: 'text' })) as [

@@ -13,7 +13,6 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../../../src/contracts/protocol/local-api.ts'
-import type { SiteServer } from '../../../../src/contracts/sites/site.ts'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -23,6 +22,7 @@ import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
 import { requireAcceptedToken } from '../../../../src/server/api/settings/site-verification.ts'
 import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
+import type { SiteServer } from '../../../../src/settings/sites/schema.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { RestoreMode } from '../../../../src/contracts/protocol/restore-staging.ts'
-import { listRestoreItems, type RestoreItem } from '../../../../src/contracts/settings/restore-rules.ts'
 import { evaluateLiveness } from '../../../../src/network/state/agent-liveness.ts'
 import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
 import { planRestore } from '../../../../src/server/backup/restore-plan.ts'
@@ -10,6 +9,7 @@ import {
   stageBackupForRestore,
   stageDrillEnd,
 } from '../../../../src/server/backup/restore-staging.ts'
+import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ProfileSet, VENDOR_PROFILES } from '../../../../src/collect/snmp/profiles/profile-set.ts'
 import { parseSavedWalk } from '../../../../src/collect/snmp/saved-walk.ts'
-import { profilesSchema } from '../../../../src/contracts/devices/profile.ts'
+import { profilesSchema } from '../../../../src/settings/devices/profile.ts'
 import { E, M, pollDevice, port, system, table, text } from '../../../support/snmp-objects.ts'
 
 it('the built-in profiles use nothing that an operator cannot', () => {

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { LoginQueuedError, LoginRefusedError, LoginWithheldError } from '../../../../src/collect/driver.ts'
 import { VENDORS } from '../../../../src/collect/vendors/index.ts'
-import { DRIVERS } from '../../../../src/contracts/devices/drivers.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { MemoryLoginLedger, StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
@@ -9,6 +8,7 @@ import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
 import { testDevice } from '../../../../src/poller/device-trial.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
+import { DRIVERS } from '../../../../src/settings/devices/drivers.ts'
 
 test.each(Object.entries(VENDORS))('%s is a driver, and has only show commands', (name, vendor) => {
   expect(DRIVERS).toHaveProperty([name, 'transport'], vendor.transport)

@@ -9,7 +9,7 @@ import {
 import { formatWarnings, isNotFoundWarning } from '../../../../src/contracts/messages/query-warnings.ts'
 import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
 import type { StoreReader } from '../../../../src/contracts/queries/store-reader.ts'
-import { listRequiredScopes } from '../../../../src/contracts/settings/token-scopes.ts'
+import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'

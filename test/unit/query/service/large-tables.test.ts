@@ -1,7 +1,7 @@
 import { afterAll, expect, it, vi } from 'vitest'
 import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
-import type { CustomCheck } from '../../../../src/contracts/settings/custom-check.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
+import type { CustomCheck } from '../../../../src/settings/custom-checks/schema.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'

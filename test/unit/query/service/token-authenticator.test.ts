@@ -1,8 +1,8 @@
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { apiTokenSetting } from '../../../../src/contracts/settings/api-token.ts'
-import { listRequiredScopes } from '../../../../src/contracts/settings/token-scopes.ts'
 import { QueryWatchManager } from '../../../../src/query/rest/watch.ts'
+import { apiTokenSetting } from '../../../../src/settings/api-tokens/schema.ts'
+import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { openRest, TestQueryServer } from '../../../support/rest.ts'
 
 let limits = {}

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseCablingBlueprint } from '../../../../src/config/cabling-blueprint.ts'
+import { parseCablingBlueprint } from '../../../../src/settings/blueprint/parse.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'

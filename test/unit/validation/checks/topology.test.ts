@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { ExpectedCable } from '../../../../src/text/net/expected-cable.ts'
+import type { ExpectedCable } from '../../../../src/settings/blueprint/schema.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const neighbor = (hostname: string, localPort: string, peerHostname: string, peerInterface: string) =>

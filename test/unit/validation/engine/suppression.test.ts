@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { CheckSuppression } from '../../../../src/contracts/settings/check-suppression.ts'
+import type { CheckSuppression } from '../../../../src/settings/suppressions/schema.ts'
 import { SuppressionFilter } from '../../../../src/validation/engine/suppression.ts'
 import {
   agent,

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.ts'
-import type { IntentRule } from '../../../../src/contracts/settings/intent.ts'
+import type { IntentRule } from '../../../../src/settings/intent/schema.ts'
 import { groupIntoParts } from '../../../../src/validation/reachability/stop-diagnosis.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'

@@ -2,13 +2,13 @@ import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { errorToProblem } from '../../../../../src/contracts/messages/error-http.ts'
 import { SETTING_WRITE_RPCS } from '../../../../../src/contracts/protocol/setting-writes.ts'
-import { NAMED_SETTINGS } from '../../../../../src/contracts/settings/registry.ts'
 import {
   listSettingNames,
   registerNamedSettingRoutes,
   type SettingsDeps,
 } from '../../../../../src/server/api/settings/named-settings.ts'
 import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../../src/server/auth/authorize.ts'
+import { NAMED_SETTINGS } from '../../../../../src/settings/framework/registry.ts'
 import { applySettingEdit } from '../../../../../src/store/settings/write.ts'
 import { startStore } from '../../../../support/redis.ts'
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { formatIntentFile, type IntentRule } from '../../../../../src/contracts/settings/intent.ts'
 import { parseIntentFile } from '../../../../../src/server/api/settings/intent-file.ts'
+import { formatIntentFile, type IntentRule } from '../../../../../src/settings/intent/schema.ts'
 
 const read = async (text: string) => (await parseIntentFile('intent.yml', text)).rules
 const readTargets = async (value: string) =>

@@ -1,0 +1,59 @@
+import { z } from 'zod'
+import { commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { containsPrivateKey, isAgeRecipient } from '../../text/parse/age-keys.ts'
+import {
+  type NamedSettingDefinition,
+  type NamedSettingRecord,
+  namedRecordSchema,
+  SETTING_NAME_PATTERN,
+} from '../framework/named-setting.ts'
+
+/** A public key to which the servers encrypt their backups. Without any, backups are not encrypted. */
+interface BackupRecipient extends NamedSettingRecord {
+  readonly recipient: string
+}
+
+export const backupRecipientSetting: NamedSettingDefinition<BackupRecipient> = {
+  noun: 'backup-recipient',
+  key: 'recipients',
+  // Existing backups would be encrypted to keys that this cluster's operator may not hold.
+  restore: 'never',
+  peer: { add: 'add-backup-recipient', delete: 'del-backup-recipient', property: 'recipient' },
+  schema: namedRecordSchema.extend({ recipient: z.string().refine(isAgeRecipient) }),
+  maxRecords: 100,
+  readAccess: 'everyone',
+  // An older server would keep writing plaintext.
+  requiredProtocol: () => PROTOCOL_VERSIONS.accessControl,
+  codes: {
+    taken: 'backup-recipient-taken',
+    full: 'many-backup-recipients',
+    unknown: 'no-backup-recipient',
+    deleted: 'backup-recipient-deleted',
+  },
+  parseRequest(base, { recipient }: { recipient?: unknown }) {
+    if (containsPrivateKey(`${base.name} ${JSON.stringify(recipient)}`))
+      throw new ApiError(apiErrors.create('private-key-given'))
+    if (!SETTING_NAME_PATTERN.test(base.name)) {
+      const problem = 'The name must be 1 to 64 letters, digits, dots, dashes or underscores'
+      throw new ApiError(apiErrors.create('bad-backup-recipient', { problem }))
+    }
+    if (typeof recipient !== 'string' || !isAgeRecipient(recipient))
+      throw new ApiError(apiErrors.create('bad-backup-recipient', {}))
+    return { ...base, recipient }
+  },
+  describeAdded: ({ name }) => commandResults.create('backup-recipient-added', { name }),
+  compare: (a, b) => naturalCompare(a.name, b.name),
+  toJson: ({ name, recipient, created, by }) => ({ name, recipient, created: created / 1000, by }),
+  columns: [
+    { header: 'Name', cell: ({ name }) => name },
+    { header: 'Public Key', cell: ({ recipient }) => recipient },
+    { header: 'Added', cell: ({ created }, now) => `${formatAge(now - created)} ago` },
+    { header: 'By', cell: ({ by }) => by },
+  ],
+  emptyText:
+    'Backups are not encrypted. To encrypt them, run: netq config ts add backup-recipient <name> key <public-key>',
+}

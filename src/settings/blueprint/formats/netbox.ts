@@ -1,0 +1,162 @@
+/** NetBox's cables: the CSV export of its list, the CSV for its import, and the JSON of its REST API. */
+
+import * as z from 'zod'
+import { ConfigError } from '../../../config/yaml-validation.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../text/parse/csv.ts'
+import { parseJsonObject } from '../../../text/parse/json.ts'
+import { createExpectedCable } from '../schema.ts'
+import { type ParsedLinks, quoteSource } from './links.ts'
+
+interface CableEnd {
+  readonly device: string
+  readonly port: string
+  /** Such as `dcim.interface`. The export of the list has none. */
+  readonly type?: string | undefined
+}
+
+interface Cable {
+  readonly ends: readonly CableEnd[]
+  readonly status?: string | undefined
+  readonly type?: string | undefined
+  readonly line?: number
+}
+
+const NOT_AN_INTERFACE =
+  /^(con(sole)?|aux|serial|tty\w*|psu?|pem|pwr|power|outlet|inlet|front|rear)(?![a-z])/i
+const PATCH_PANEL = /panel|patch|^(pp|odf)(?![a-z])/i
+
+/** Returns why LLDP cannot confirm a cable. */
+function explainSkip({ ends, status, type }: Cable): string | undefined {
+  if (status && !/^(connected|true)$/i.test(status)) return 'that NetBox does not list as connected'
+  const isInterface = (end: CableEnd) =>
+    end.device &&
+    end.port &&
+    (end.type
+      ? /interface$/i.test(end.type)
+      : !NOT_AN_INTERFACE.test(end.port) && !PATCH_PANEL.test(end.device))
+  if (/^(power|usb)$/i.test(type ?? '') || !ends.every(isInterface))
+    return 'to a patch panel, circuit, console or power port'
+  return ends.some(({ port }) => port.includes(',')) ? 'with several ports at one end' : undefined
+}
+
+/** As the import of devices spells it. */
+const toHostname = ({ device }: CableEnd) => device.replace(/\s+/g, '-')
+
+function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
+  const result: ParsedLinks = { links: [], issues: [], warnings: [], skippedPorts: 0 }
+  for (const [reason, group] of Map.groupBy(cables, explainSkip)) {
+    if (reason) {
+      const example = quoteSource(group[0]!.ends.map(({ device, port }) => `${device} ${port}`).join(' -- '))
+      result.warnings.push({
+        path,
+        message: `skipped ${pluralize(group.length, 'cable')} ${reason}, such as ${example}`,
+      })
+      continue
+    }
+    for (const {
+      ends: [a, b],
+      line = 1,
+    } of group)
+      result.links.push({
+        cable: createExpectedCable([toHostname(a!), a!.port, toHostname(b!), b!.port], {}),
+        hasOwnOptions: false,
+        toIssue: (message) => ({ path, line, message }),
+      })
+  }
+  return result
+}
+
+/** Returns undefined unless the text has the columns of NetBox's cables. */
+export function parseCableCsv(path: string, text: string): ParsedLinks | undefined {
+  if (!/termination.a|side.a.name/i.test(text)) return undefined
+  for (const delimiter of CSV_DELIMITERS) {
+    // A cable without a label is called `#12`, which is no comment.
+    const rows = splitCsvRows(text.replace(/^#(?=\d)/gm, ''), delimiter)
+    const toHeads = ({ cells }: CsvRow) => cells.map((cell) => cell.toLowerCase().replace(/[^a-z]/g, ''))
+    const isHeader = (row: CsvRow) =>
+      toHeads(row).some((head) => head === 'terminationa' || head === 'sideaname')
+    const start = rows.findIndex(isHeader)
+    if (start < 0) continue
+    const heads = toHeads(rows[start]!)
+    const find = (...names: string[]) => heads.findIndex((head) => names.includes(head))
+    const sides = ['a', 'b'].map((side) => ({
+      device: find(`device${side}`, `side${side}`, `side${side}device`),
+      port: find(`termination${side}`, `side${side}name`),
+      type: find(`side${side}type`),
+    }))
+    if (sides.some(({ device, port }) => device < 0 || port < 0))
+      throw new ConfigError([
+        {
+          path,
+          line: rows[start]!.line,
+          message:
+            'expected the columns Device A, Termination A, Device B and Termination B; in NetBox, export All Data',
+        },
+      ])
+    return toLinks(
+      path,
+      rows
+        .slice(start)
+        .filter((row) => !isHeader(row))
+        .map(({ line, cells }) => ({
+          line,
+          status: cells[find('status')],
+          type: cells[find('type')],
+          ends: sides.map(({ device, port, type }) => ({
+            device: stripLabel(cells[device]),
+            port: stripLabel(cells[port]),
+            type: cells[type],
+          })),
+        })),
+    )
+  }
+  return undefined
+}
+
+/** NetBox appends a port's label, and a device's asset tag, in parentheses. */
+const stripLabel = (cell = '') => cell.replace(/ \([^()]*\)$/, '')
+
+const terminationsSchema = z.array(
+  z.object({
+    object_type: z.string(),
+    object: z.object({
+      name: z.string().nullish(),
+      device: z.object({ name: z.string().nullish() }).nullish(),
+    }),
+  }),
+)
+const pageSchema = z.object({
+  next: z.string().nullish(),
+  previous: z.string().nullish(),
+  results: z.array(
+    z.object({
+      a_terminations: terminationsSchema,
+      b_terminations: terminationsSchema,
+      status: z.object({ value: z.string() }).nullish(),
+    }),
+  ),
+})
+
+/** Returns undefined unless the text is a response of `/api/dcim/cables/`. */
+export function parseCableJson(path: string, text: string): ParsedLinks | undefined {
+  const page = text.includes('"a_terminations"')
+    ? pageSchema.safeParse(parseJsonObject(text)).data
+    : undefined
+  if (!page) return undefined
+  if (page.next || page.previous)
+    throw new ConfigError([
+      { path, message: 'this is only one page of the cables; export them as CSV, or request ?limit=0' },
+    ])
+  return toLinks(
+    path,
+    page.results.map((cable) => ({
+      status: cable.status?.value,
+      ends: [cable.a_terminations, cable.b_terminations].map((ports) => ({
+        device: ports[0]?.object.device?.name ?? '',
+        port: ports.map(({ object }) => object.name).join(),
+        type: ports[0]?.object_type,
+      })),
+    })),
+  )
+}

@@ -1,0 +1,35 @@
+import { createRequire } from 'node:module'
+import { readUserFile } from '../../../cli/commands/cluster-settings.ts'
+import type { CommandContext } from '../../../cli/core/command.ts'
+import { EXIT_STATUS, UserError } from '../../../contracts/messages/exit-status.ts'
+import { BUNDLE_DIR } from '../../../platform/install-location.ts'
+import type { QueryArguments } from '../../../tables/core/table.ts'
+import type { Profiles } from '../profile.ts'
+
+interface ProfileBundle {
+  parseProfileFile(path: string, text: string): Promise<Profiles>
+  testProfilesOnWalk(path: string, text: string, profiles: Profiles): Promise<string>
+}
+
+/** The parsers are a separate bundle, because every command reads the whole of this one. */
+const loadBundle = (): ProfileBundle => createRequire(`${BUNDLE_DIR}/`)('./netq-profiles.js')
+
+function refuse(error: Error): never {
+  throw new UserError(`${error.message}\nNothing was tested.`)
+}
+
+export async function readProfileFile(path: unknown): Promise<Profiles> {
+  return path === undefined
+    ? {}
+    : loadBundle()
+        .parseProfileFile(String(path), readUserFile(String(path)))
+        .catch(refuse)
+}
+
+/** Runs `netq test profile ... walk`, which needs no server. */
+export async function testProfileOnWalk(args: QueryArguments, { io }: CommandContext): Promise<number> {
+  const profiles = await readProfileFile(args.file)
+  const path = String(args['walk-file'])
+  await io.out(await loadBundle().testProfilesOnWalk(path, readUserFile(path), profiles).catch(refuse))
+  return EXIT_STATUS.success
+}

@@ -1,0 +1,100 @@
+import { z } from 'zod'
+import type { CommandResult } from '../../contracts/messages/command-results.ts'
+import type { ErrorValue } from '../../contracts/messages/errors.ts'
+import { safeTextSchema } from '../../contracts/schemas.ts'
+
+export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
+
+/** The fields that every record of a named setting has. */
+export interface NamedSettingRecord {
+  readonly name: string
+  /** In epoch milliseconds, by the clock of the server that created it. */
+  readonly created: number
+  /** The user and server that created it: `alice on 10.0.0.5`. */
+  readonly by: string
+}
+
+/** Starts the `by` of a record that an API token has written: `token ci on 10.0.0.5`. */
+export const TOKEN_AUTHOR_PREFIX = 'token '
+
+export const namedRecordSchema = z.object({
+  name: z.string().regex(SETTING_NAME_PATTERN),
+  created: z.number(),
+  by: safeTextSchema,
+})
+
+type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
+
+/** Declares how the named records of a replicated setting are stored and forwarded to the master. */
+export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecord> {
+  /** The word in `netq config ts add|show|del <noun>`. */
+  readonly noun: string
+  /** The command that lists the records, if it is not `netq config ts show <noun>`. */
+  readonly showCommand?: string
+  /** Names the Redis hash `c:<key>`, the routes `/v1/<key>/add|show|delete` and the list in JSON output. */
+  readonly key: string
+  /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
+  readonly restore: 'adopt' | 'never'
+  /** The `do` values of the peer messages, and the property that carries the record. */
+  readonly peer: {
+    readonly add: string
+    /** Absent if records cannot be changed. */
+    readonly replace?: string
+    readonly delete: string
+    readonly property: string
+  }
+  /** Validates a record that a peer forwards to the master. */
+  readonly schema: z.ZodType<T>
+  /** The message of `codes.full` states this number too. */
+  readonly maxRecords: number
+  /** If true, adding a record generates an API token, and the record is stored under the token's digest. */
+  readonly hasToken?: true
+  /** The order of the listing. */
+  compare(a: T, b: T): number
+}
+
+/** A named setting that has its own routes for adding records, and the usual ones to list and delete them. */
+export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> = Omit<
+  NamedSettingDefinition<T>,
+  'parseRequest' | 'describeAdded'
+>
+
+/**
+ * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
+ * routes, peer messages and access rules all derive from this declaration, once registry.ts lists it.
+ */
+export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord>
+  extends SettingStorage<T> {
+  /** Who may list the records. Only administrators may change them. */
+  readonly readAccess: 'everyone' | 'administrators'
+  /** Returns the protocol version that the servers need in order to honor a record. */
+  requiredProtocol?(record: T): number
+  /** Returns the record's hostname patterns, which may be label selectors. */
+  listHostPatterns?(record: T): readonly string[]
+  readonly codes: {
+    readonly taken: CodeWithName<ErrorValue>
+    readonly full: ErrorValue['code']
+    readonly unknown: CodeWithName<ErrorValue>
+    readonly deleted: CodeWithName<CommandResult>
+  }
+  /** Builds a record from the body of an add request. Throws ApiError if the request is invalid. */
+  parseRequest(base: NamedSettingRecord, body: object): T
+  describeAdded(record: T, token: string): CommandResult
+  /** Adds records that are listed although they are not stored. */
+  withBuiltins?(stored: readonly T[]): T[]
+  toJson(record: T): object
+  /** Returns the key of the JSON list that has the record, if it is not `key`. */
+  selectJsonList?(record: T): string | undefined
+  /** The text listing: one cell per header. */
+  readonly columns: readonly { readonly header: string; cell(record: T, now: number): string }[]
+  /** Printed instead of an empty listing. */
+  readonly emptyText?: string
+}
+
+/** A setting that expires is not in effect while it is dated further ahead: a wrong clock has created it. */
+export const MAX_CREATION_LEAD_MS = 300_000
+
+export interface EnrollmentToken extends NamedSettingRecord {
+  /** The expiry, in epoch milliseconds. */
+  readonly until?: number | undefined
+}

@@ -1,0 +1,68 @@
+import { readUserFile } from '../../cli/commands/cluster-settings.ts'
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { UserError } from '../../contracts/messages/exit-status.ts'
+import { parseLabel } from '../../text/net/labels.ts'
+import { parseInventoryLabels } from './ansible-inventory.ts'
+
+const splitList = (words: unknown) => String(words).split(/[ ,]/)
+
+/** The commands that change labels. `show labels` is a query. */
+export const labelCommands: AdminCommandSpecs = {
+  'config ts add label <hostnames> <label>...': {
+    summary: 'Set labels on nodes, also before their agents report. They override all other labels',
+    values: { label: 'key=value: role=leaf' },
+    examples: [
+      'netq config ts add label leaf01,leaf02 role=leaf rack=r1',
+      'netq config ts add label role=spine site=ams',
+    ],
+    path: '/v1/labels/add',
+    body: ({ hostnames, label }) => ({ hostnames, labels: requireDistinctKeys(splitList(label)) }),
+  },
+  'config ts del label <hostnames> <label-key>...': {
+    summary: 'Delete labels that were set with add label',
+    values: { 'label-key': 'key of the label: rack' },
+    examples: ['netq config ts del label leaf01 rack'],
+    path: '/v1/labels/delete',
+    body: (args) => ({ hostnames: args.hostnames, keys: splitList(String(args['label-key']).toLowerCase()) }),
+  },
+  'config ts import labels <file> [map <mapping>...]': {
+    summary:
+      'Import role, site and rack from the output of ansible-inventory --list, in place of the last import',
+    values: {
+      file: 'path of the JSON file, or /dev/stdin',
+      mapping:
+        "a key and its variables or groups: site=datacenter, role=group:leaf,group:spine, 'pod=group:pod_*'",
+    },
+    examples: [
+      'netq config ts import labels inventory.json',
+      'netq config ts import labels inventory.json map pod=custom_fields.pod',
+    ],
+    readsFile: true,
+    path: '/v1/labels/import',
+    // The inventory holds secrets, so only the labels leave this process.
+    body({ file, mapping }) {
+      const mappings = mapping === undefined ? [] : String(mapping).split(' ')
+      const { hosts, warnings } = parseInventoryLabels(String(file), readUserFile(String(file)), mappings)
+      // The audit log records the number of hosts, and hides the list.
+      return {
+        file,
+        amount: Object.keys(hosts).length,
+        hosts: Object.entries(hosts),
+        ...(warnings.length > 0 && { warnings }),
+      }
+    },
+  },
+  'config ts del imported-labels': {
+    summary: 'Delete all labels that were imported from an inventory',
+    path: '/v1/labels/delete-imported',
+  },
+}
+
+function requireDistinctKeys(labels: string[]): string[] {
+  // The grammar has validated each label.
+  const keys = labels.map((label) => parseLabel(label)![0])
+  const repeated = keys.find((key, i) => keys.indexOf(key) < i)
+  if (repeated)
+    throw new UserError(`${repeated} is given twice, but a key has one value. Nothing was changed.`)
+  return labels
+}

@@ -1,0 +1,66 @@
+import { z } from 'zod'
+import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import {
+  MAX_CREATION_LEAD_MS,
+  type NamedSettingRecord,
+  namedRecordSchema,
+  type SettingStorage,
+} from '../framework/named-setting.ts'
+
+export const MAX_RULE_CHANNELS = 20
+export const MAX_SCOPE_PATTERN_CHARS = 253
+
+/** A threshold-crossing alert (TCA) rule. Its name is NetQ's `tca_id`. */
+export interface ThresholdRule extends NamedSettingRecord {
+  /** An ID from events.ts, unless a later release added the rule. */
+  readonly eventId: string
+  /** A hostname or glob. */
+  readonly hostname: string
+  /** A name or glob for the interface, sensor, disk, service or BGP neighbor. */
+  readonly object: string
+  readonly severity: Severity
+  readonly isActive: boolean
+  /** In the event's unit. Absent for `vendor_set`, which takes the limit from the device. */
+  readonly threshold?: number
+  /** The value at which a firing alert resolves. Absent means the threshold. */
+  readonly recovery?: number
+  /** How long the threshold must be crossed in every sample. */
+  readonly durationMs: number
+  /** In epoch milliseconds. */
+  readonly suppressedUntil?: number
+  /** When the suppression began. Absent if a release before 0.4.0 has stored it. */
+  readonly suppressedAt?: number
+  /** The integrations to notify. If empty, the notifier's filters decide. */
+  readonly channels: readonly string[]
+  /** Set for a default rule that no operator has changed. It is never stored. */
+  readonly isDefault?: true
+}
+
+export const isSuppressed = (
+  { suppressedAt = 0, suppressedUntil = 0 }: ThresholdRule,
+  now: number,
+): boolean => suppressedAt <= now + MAX_CREATION_LEAD_MS && now < suppressedUntil
+
+export const thresholdSetting: SettingStorage<ThresholdRule> = {
+  noun: 'tca',
+  showCommand: 'netq show tca',
+  key: 'thresholds',
+  restore: 'adopt',
+  peer: { add: 'add-threshold', replace: 'replace-threshold', delete: 'del-threshold', property: 'rule' },
+  schema: namedRecordSchema.extend({
+    eventId: z.string().regex(/^\w{1,64}$/),
+    hostname: z.string().max(MAX_SCOPE_PATTERN_CHARS),
+    object: z.string().max(MAX_SCOPE_PATTERN_CHARS),
+    severity: z.enum(SEVERITIES),
+    isActive: z.boolean(),
+    threshold: z.exactOptional(z.number()),
+    recovery: z.exactOptional(z.number()),
+    durationMs: z.int().min(0),
+    suppressedUntil: z.exactOptional(z.int()),
+    suppressedAt: z.exactOptional(z.int()),
+    channels: z.array(z.string().max(200)).max(MAX_RULE_CHANNELS),
+  }),
+  maxRecords: 100,
+  compare: (a, b) => naturalCompare(a.name, b.name),
+}

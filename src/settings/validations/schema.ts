@@ -1,0 +1,176 @@
+import { z } from 'zod'
+import { commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { checkNames } from '../../contracts/queries/check-specs.ts'
+import { formatDuration } from '../../text/format/duration.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import {
+  type NamedSettingDefinition,
+  type NamedSettingRecord,
+  namedRecordSchema,
+  SETTING_NAME_PATTERN,
+} from '../framework/named-setting.ts'
+import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
+
+/** A check that the master runs on a schedule. */
+export interface ScheduledValidation extends NamedSettingRecord {
+  /** The name of the check, such as `bgp`, or TRACE_CHECK. */
+  readonly check: string
+  /** The interval in milliseconds. */
+  readonly every: number
+  /** Additional arguments for the check, such as `include` and `tests`. */
+  readonly args: Readonly<Record<string, string | true>>
+}
+
+/** The result of one run of a validation. */
+export interface ValidationResult extends Pick<ScheduledValidation, 'check' | 'every'> {
+  readonly verdict: 'passed' | 'failed' | 'unknown'
+  /** The time of the run, in epoch milliseconds by the master's clock. */
+  readonly at: number
+  /** The number of items checked, such as sessions, and how many of them failed or were unknown. */
+  readonly judged: number
+  readonly failed: number
+  readonly unknown: number
+  /** A description of the first failed or unknown item. */
+  readonly what?: string
+  /** The command that shows the details, if it is not `netq check <check>`. */
+  readonly command?: string
+  /** The start of the current failure, in epoch milliseconds. */
+  readonly since?: number
+  /** True if the result produces no events. */
+  readonly quiet?: true
+}
+
+/** A scheduled validation with its latest result, which is absent until it has run. */
+export interface ValidationStatus extends Pick<ScheduledValidation, 'name' | 'check' | 'every'> {
+  readonly result?: ValidationResult
+}
+
+/** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */
+const MIN_VALIDATION_INTERVAL_MS = 60_000
+
+const BUILTIN = { created: 0, by: 'netq', every: 3_600_000 } as const
+
+/** Covers the cluster tests that have no events of their own: certificates, backups and clocks. */
+const upkeep: ScheduledValidation = {
+  ...BUILTIN,
+  name: 'upkeep',
+  check: 'cluster',
+  args: { include: true, tests: '2-4' },
+}
+
+/** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
+export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
+  by === BUILTIN.by && name !== upkeep.name
+
+/** Scripts compare the list `validations` across an upgrade, so built-ins that 0.2.0 lacks have their own. */
+const ADDED_BUILTINS: readonly string[] = ['isis', 'rip', 'vrrp', 'tunnels']
+
+/** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
+export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
+  // These two read all routes, so operators choose whether and how often they run.
+  const hourly = checkNames.filter((name) => name !== 'reachability' && name !== 'redundancy')
+  const builtIn = [...hourly.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
+  return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
+}
+
+/**
+ * Checks whether a validation should run now. Its time slots are fixed from its creation, so that no slot
+ * runs twice across a failover.
+ * @param last the time of the last run in epoch milliseconds, if any
+ */
+export function isValidationDue(
+  validation: ScheduledValidation,
+  last: number | undefined,
+  now: number,
+): boolean {
+  const { created, every } = validation
+  const slot = (time: number) => Math.floor((time - created) / every)
+  // A last run in the future means that the clock was ahead. Do not wait for it.
+  return last === undefined || slot(now) > slot(last) || last - now > every
+}
+
+type ValidationRequest = Pick<ScheduledValidation, 'check' | 'every'> &
+  Partial<Pick<ScheduledValidation, 'args'>>
+
+const ARGUMENT_NAMES = ['include', 'exclude', 'tests', 'hostnames']
+const MAX_VALUE_CHARS = 1000
+const argumentSchema = z.union([z.literal(true), z.string().max(MAX_VALUE_CHARS)])
+
+function findArgumentProblem(args: unknown, names: readonly string[]): string | undefined {
+  if (args === null || typeof args !== 'object') return 'The arguments of a validation must be an object'
+  for (const [name, value] of Object.entries(args)) {
+    if (!names.includes(name))
+      return `Unknown argument \`${toPrintable(name.slice(0, 40))}\`. Valid arguments: ${names.join(', ')}`
+    if (!argumentSchema.safeParse(value).success)
+      return `The value of \`${name}\` must be text of at most ${MAX_VALUE_CHARS} characters`
+  }
+  return undefined
+}
+
+/** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
+const formatArguments = ({ check, args }: ScheduledValidation) =>
+  check === TRACE_CHECK
+    ? formatTraceArguments(args)
+    : ARGUMENT_NAMES.flatMap((name) => {
+        const value = args[name]
+        return value === undefined
+          ? []
+          : value === true
+            ? [name]
+            : [...(name === 'tests' ? [] : [name]), value]
+      }).join(' ')
+
+export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
+  noun: 'validation',
+  key: 'validations',
+  restore: 'adopt',
+  peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },
+  schema: namedRecordSchema.extend({
+    check: z.string().max(40),
+    every: z.int().min(MIN_VALIDATION_INTERVAL_MS),
+    args: z.record(z.string().max(40), argumentSchema),
+  }),
+  maxRecords: 100,
+  readAccess: 'everyone',
+  listHostPatterns: ({ args }) => (typeof args.hostnames === 'string' ? args.hostnames.split(',') : []),
+  codes: {
+    taken: 'validation-taken',
+    full: 'many-validations',
+    unknown: 'no-validation',
+    deleted: 'validation-deleted',
+  },
+  parseRequest(base, { check, every, args = {} }: ValidationRequest) {
+    const isTrace = check === TRACE_CHECK
+    const names = isTrace ? TRACE_ARGUMENT_NAMES : ARGUMENT_NAMES
+    if (!isTrace && !checkNames.some((name) => name === check))
+      throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
+    const problem = Number.isSafeInteger(every)
+      ? findArgumentProblem(args, names)
+      : 'The validation interval must be a whole number of milliseconds'
+    if (!(every >= MIN_VALIDATION_INTERVAL_MS))
+      throw new ApiError(apiErrors.create('often-validation', typeof every === 'number' ? {} : { problem }))
+    if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-validation'))
+    if (problem) throw new ApiError(apiErrors.create('bad-validation', { problem }))
+    if (isTrace && !hasTraceEndpoints(args)) throw new ApiError(apiErrors.create('incomplete-trace'))
+    return { ...base, check, every, args }
+  },
+  describeAdded: ({ name, check, every }) =>
+    commandResults.create('validation-added', { name, check, every: formatDuration(every) }),
+  compare: (a, b) => a.created - b.created,
+  withBuiltins: withBuiltinValidations,
+  toJson(validation) {
+    const { name, check, every, by, created } = validation
+    const asked = formatArguments(validation)
+    return { name, check, every: every / 1000, asked, by, created: created === 0 ? null : created / 1000 }
+  },
+  selectJsonList: ({ by, name }) =>
+    by === BUILTIN.by && ADDED_BUILTINS.includes(name) ? 'addedValidations' : undefined,
+  columns: [
+    { header: 'Name', cell: ({ name }) => name },
+    { header: 'Type', cell: ({ check }) => check },
+    { header: 'Every', cell: ({ every }) => formatDuration(every) },
+    { header: 'Asked', cell: (validation) => formatArguments(validation) || '-' },
+    { header: 'By', cell: ({ by }) => by },
+  ],
+}
