@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { derivePollerPassword, type ServiceSecrets } from '../config/secrets.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { storeAccessSetting } from '../settings/framework/scalar-settings.ts'
+import { storeAccessSetting } from '../settings/store-access/schema.ts'
 import { connectRedis } from '../store/client/connection.ts'
 import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'

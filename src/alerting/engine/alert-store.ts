@@ -14,7 +14,7 @@ import {
 import { parseStoredRowText } from '../../contracts/protocol/batch.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
-import { alertSeveritySetting, flapHoldSetting } from '../../settings/framework/scalar-settings.ts'
+import { alertSeveritySetting, flapHoldSetting } from '../../settings/alerts/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import {

@@ -4,17 +4,12 @@ import type {
   DecommissionRequest,
   TrustServerRequest,
 } from '../../contracts/protocol/local-api.ts'
-import * as limits from '../../settings/limits/schema.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'
 
 /** cts-auth serves the health check from local state, so a slower response means that health is unknown. */
 const CHECK_TIMEOUT_MS = 2000
-
-const LIMIT_CHOICES = limits.limitNames.map(limits.toLimitCliName).join('|')
-const LIMIT_RANGE = `1-${limits.MAX_LIMIT_VALUE}`
-const TABLE_CHOICES = limits.historyTableNames.join('|')
 
 /** Cluster administration commands, handled by cts-auth. */
 export const clusterCommands: AdminCommandSpecs = {
@@ -80,61 +75,6 @@ export const clusterCommands: AdminCommandSpecs = {
     path: '/v1/harden',
     body: (args) => ({ dryRun: args['dry-run'] }),
   },
-  'config ts add enrollment-token <name>': {
-    aliases: { 'enrolment-token': 'enrollment-token' },
-    summary: 'Create an enrollment token for new hosts. The token is shown only once',
-    values: { name: 'token name: 1 to 64 letters, digits, dots, dashes or underscores' },
-    examples: ['netq config ts add enrollment-token rack7'],
-    path: '/v1/enrolment/tokens/add',
-    body: ({ name }) => ({ name }),
-  },
-  'config ts del enrollment-token <name>': {
-    aliases: { 'enrolment-token': 'enrollment-token' },
-    summary: 'Delete an enrollment token. Hosts that enrolled with it stay enrolled',
-    values: { name: { description: 'token name', completeFrom: 'enrolmentTokens' } },
-    path: '/v1/enrolment/tokens/delete',
-    body: ({ name }) => ({ name }),
-  },
-  'config ts accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
-    summary: 'Approve the pending agent of a new or reinstalled node to report under this hostname',
-    values: {
-      host: { description: 'hostname, or a pattern such as leaf*', completeFrom: 'asking' },
-      'agent-fingerprint': 'agent fingerprint; to display it, run on the node: netq config show server',
-    },
-    examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
-    path: '/v1/enrolment/accept',
-    body: (args) => ({ hostname: args.host, fingerprint: args['agent-fingerprint'] }),
-  },
-  'config ts revoke agent <host>': {
-    summary: "Lock out a host's agent, even while it reports, until you accept an agent for the name",
-    values: { host: { description: 'hostname', completeFrom: 'hosts' } },
-    examples: ['netq config ts revoke agent leaf07'],
-    path: '/v1/enrolment/revoke',
-    body: (args) => ({ hostname: args.host }),
-  },
-  [`config ts set limit (${LIMIT_CHOICES}) (<${LIMIT_RANGE}>|default) [${TABLE_CHOICES}]`]: {
-    aliases: { 'past-days': 'history-days', 'past-gigabytes': 'history-gigabytes' },
-    summary: 'Set a per-host or cluster-wide limit. Agents spool the updates that exceed it',
-    values: { [LIMIT_RANGE]: limits.LIMITS_HELP_TEXT },
-    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit history-days 7 route'],
-    path: '/v1/limits/set',
-    body: (args) => ({
-      name: limits.limitNames.find((name) => args[limits.toLimitCliName(name)]),
-      amount: args[LIMIT_RANGE] && Number(args[LIMIT_RANGE]),
-      table: limits.historyTableNames.find((name) => args[name]),
-    }),
-  },
-  [`config ts add retention (all|${TABLE_CHOICES}) <retention>`]: {
-    summary: 'Set history retention by age or size (the history-days and history-gigabytes limits)',
-    examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
-    path: '/v1/limits/set',
-    body: (args) => ({
-      name: String(args.retention).endsWith('d') ? 'past-days' : 'past-gigabytes',
-      amount: Number.parseInt(String(args.retention), 10),
-      table: limits.historyTableNames.find((name) => args[name]),
-    }),
-  },
-  'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', path: '/v1/limits/show' },
   'config ts backup': {
     summary: "Create an on-demand backup of this server's data store",
     path: '/v1/backup',

@@ -13,7 +13,7 @@ import {
 import { parseDuration } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
-import { readUpload } from './cluster-settings.ts'
+import { readUpload } from '../core/user-files.ts'
 
 /** Reads the secrets with the user's own rights. A variable that is not set leaves the stored secret. */
 function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 'secrets' | 'paths'> {

@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
-import { clearTextSetting } from '../../settings/framework/scalar-settings.ts'
+import { clearTextSetting } from '../../settings/clear-text/schema.ts'
 import { connectRedis, RedisConnectError } from '../../store/client/connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'

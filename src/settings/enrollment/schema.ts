@@ -1,3 +1,5 @@
+import { defineScalarSetting } from '../framework/scalar-setting.ts'
+
 /** New hosts are admitted automatically, with a token, or only after operator approval. */
 export const ENROLLMENT_MODES = ['open', 'token', 'approve'] as const
 export type EnrollmentMode = (typeof ENROLLMENT_MODES)[number]
@@ -25,3 +27,25 @@ export const PENDING_AGENT_TTL_MS = 600_000
 export const MAX_PENDING_AGENTS = 1000
 /** A pending agent counts as active for this long after its last attempt. */
 export const PENDING_AGENT_ACTIVE_MS = 60_000
+
+export const enrollmentSetting = defineScalarSetting({
+  name: 'enrollment',
+  restore: 'never',
+  formerName: 'enrolment',
+  values: ENROLLMENT_MODES,
+  default: 'open',
+  commands: {
+    set: 'Set how new hosts enroll: automatically, by token or by approval. Known hosts are unaffected',
+    show: 'Show the enrollment mode and the agents pending approval',
+    example: 'approve',
+  },
+  guide: 'operations/agents.md',
+  invalidCode: 'bad-choice',
+  describeChange: (enrolment) => [{ code: 'enrolment-set', facts: { enrolment } }],
+  wire: {
+    toRequest: (choice) => ({ choice }),
+    toPeerRequest: (choice) => ({ do: 'choose', choice }),
+    hash: 'enrolment',
+    field: 'choice',
+  },
+})

@@ -1,5 +1,5 @@
-import { readUserFile } from '../../cli/commands/cluster-settings.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { readUserFile } from '../../cli/core/user-files.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
 import { parseLabel } from '../../text/net/labels.ts'
 import { parseInventoryLabels } from './ansible-inventory.ts'

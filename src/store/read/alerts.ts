@@ -8,7 +8,7 @@ import {
   withAcknowledgment,
 } from '../../contracts/alerts/alert.ts'
 import { upgradeCondition } from '../../contracts/alerts/earlier-releases.ts'
-import { alertNotificationsSetting } from '../../settings/framework/scalar-settings.ts'
+import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'
 import { readScalarSetting } from '../settings/scalar.ts'

@@ -1,7 +1,7 @@
 import { formatServerHost } from '../../contracts/cluster/server-host.ts'
 import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
-import { storeAccessSetting } from '../../settings/framework/scalar-settings.ts'
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
+import { storeAccessSetting } from '../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readInitializedSetting } from './scalar.ts'
 

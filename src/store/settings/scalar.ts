@@ -1,6 +1,6 @@
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import { readAccessSetting } from '../../settings/framework/scalar-settings.ts'
 import type { ReadAccessMode } from '../../settings/read-access/schema.ts'
+import { readAccessSetting } from '../../settings/read-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** Reads a scalar setting from the local replica. */

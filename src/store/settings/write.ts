@@ -12,14 +12,11 @@ import type {
 } from '../../contracts/protocol/setting-writes.ts'
 import { MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
 import { MAX_DEVICES } from '../../settings/devices/schema.ts'
+import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import type { NamedSettingRecord } from '../../settings/framework/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
 import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import {
-  enrollmentSetting,
-  SCALAR_SETTINGS,
-  type ScalarSettingName,
-} from '../../settings/framework/scalar-settings.ts'
+import { SCALAR_SETTINGS, type ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
 import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'

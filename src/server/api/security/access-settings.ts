@@ -1,11 +1,9 @@
+import { clearTextSetting } from '../../../settings/clear-text/schema.ts'
 import type { EnrollmentMode } from '../../../settings/enrollment/schema.ts'
-import {
-  clearTextSetting,
-  enrollmentSetting,
-  storeAccessSetting,
-} from '../../../settings/framework/scalar-settings.ts'
+import { enrollmentSetting } from '../../../settings/enrollment/schema.ts'
 import type { ReadAccessMode } from '../../../settings/read-access/schema.ts'
 import type { StoreAccessMode } from '../../../settings/store-access/schema.ts'
+import { storeAccessSetting } from '../../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readReadAccess, readScalarSetting } from '../../../store/settings/scalar.ts'
 

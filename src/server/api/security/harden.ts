@@ -6,14 +6,12 @@ import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../../../contracts/
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import { clearTextSetting } from '../../../settings/clear-text/schema.ts'
+import { enrollmentSetting } from '../../../settings/enrollment/schema.ts'
 import type { ScalarSetting } from '../../../settings/framework/scalar-setting.ts'
-import {
-  clearTextSetting,
-  enrollmentSetting,
-  readAccessSetting,
-  type ScalarSettingName,
-  storeAccessSetting,
-} from '../../../settings/framework/scalar-settings.ts'
+import type { ScalarSettingName } from '../../../settings/framework/scalar-settings.ts'
+import { readAccessSetting } from '../../../settings/read-access/schema.ts'
+import { storeAccessSetting } from '../../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { settingCommands } from '../../../../src/cli/commands/cluster-settings.ts'
+import { blueprintCommands } from '../../../../src/settings/blueprint/commands.ts'
 
 it('names the upload limit for a blueprint that the server would not accept', () => {
   const directory = mkdtempSync(join(tmpdir(), 'blueprint-'))
@@ -10,7 +10,7 @@ it('names the upload limit for a blueprint that the server would not accept', ()
   const file = join(directory, 'topology.dot')
   const upload = (text: string) => {
     writeFileSync(file, text)
-    return settingCommands['config ts add blueprint <file>']!.body!({ file })
+    return blueprintCommands['config ts add blueprint <file>']!.body!({ file })
   }
   expect(upload('a'.repeat(1_990_000))).toMatchObject({ file })
   // A quote takes two bytes in the request.

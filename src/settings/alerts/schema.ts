@@ -1,0 +1,60 @@
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { defineScalarSetting } from '../framework/scalar-setting.ts'
+
+export const alertNotificationsSetting = defineScalarSetting({
+  name: 'alert-notifications',
+  restore: 'adopt',
+  values: ['on', 'off'],
+  default: 'off',
+  initial: 'on',
+  commands: {
+    noun: 'notifier alerts',
+    byValue: {
+      on: {
+        verb: 'add',
+        summary:
+          'Notify once per alert, in place of the network events that alerts cover (default on a new cluster)',
+      },
+      off: { verb: 'del', summary: 'Notify of each network event, and only list the alerts' },
+    },
+  },
+  guide: 'guides/alerts.md',
+  // The notifier of an older release would ignore the setting once its server became the master.
+  requiredProtocol: PROTOCOL_VERSIONS.alerts,
+  invalidCode: 'bad-alert-notifications',
+  describeChange: (value) => [{ code: `alert-notifications-${value}`, facts: {} }],
+  wire: {
+    setPath: '/v1/notifier/alerts',
+    toRequest: (value) => ({ do: value === 'on' ? 'add' : 'del' }),
+    toPeerRequest: (value) => ({ on: value === 'on' }),
+  },
+})
+
+export const alertSeveritySetting = defineScalarSetting({
+  name: 'alert-severity',
+  restore: 'adopt',
+  values: ['impact', 'fixed'],
+  // The filters and receivers of an upgraded cluster were written for the fixed severities.
+  default: 'fixed',
+  initial: 'impact',
+  commands: {
+    set: 'Set whether the severity of an alert follows its impact, or is fixed for each kind of fault',
+    show: 'Show how the severity of an alert is chosen',
+    example: 'impact',
+  },
+  guide: 'guides/alerts.md',
+})
+
+export const flapHoldSetting = defineScalarSetting({
+  name: 'flap-hold',
+  restore: 'adopt',
+  values: ['off', '10m', '1h', '6h', '1d', '2d'],
+  default: '2d',
+  commands: {
+    set: 'Set for how long a fault that returns counts as the same one, and its alert may stay open',
+    show: 'Show the hold for recurring faults',
+    example: '1h',
+  },
+  guide: 'guides/alerts.md',
+  requiredProtocol: PROTOCOL_VERSIONS.watermarks,
+})

@@ -1,0 +1,35 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { parseDuration } from '../../text/parse/time.ts'
+import { NAME_HELP } from '../framework/cli/value-help.ts'
+import { TOKEN_SCOPES } from './scopes.ts'
+
+export const apiTokenCommands: AdminCommandSpecs = {
+  'config ts add api-token <name> [scope <scopes>] [expires <span>]': {
+    summary: 'Create a REST API token, valid on all servers. The token is shown only once',
+    values: {
+      name: NAME_HELP,
+      scopes: {
+        description:
+          'comma-separated kinds of request that it may make (default: all but audit, acknowledge, accept, silence, change and configure)',
+        choices: TOKEN_SCOPES,
+        isList: true,
+      },
+    },
+    examples: [
+      'netq config ts add api-token dashboard',
+      'netq config ts add api-token pipeline scope check,trace expires 90d',
+    ],
+    path: '/v1/tokens/add',
+    body: ({ name, scopes, span }) => ({ name, scopes, forMs: span && parseDuration(String(span)) }),
+  },
+  'config ts show api-token': {
+    summary: 'List the REST API tokens, with their creator, scope, expiry and last use',
+    path: '/v1/tokens/show',
+  },
+  'config ts del api-token <name>': {
+    summary: 'Revoke a REST API token on all servers',
+    values: { name: { description: 'token name', completeFrom: 'tokens' } },
+    path: '/v1/tokens/delete',
+    body: ({ name }) => ({ name }),
+  },
+}

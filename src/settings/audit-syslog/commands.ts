@@ -1,0 +1,34 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { readCaFile } from '../../cli/core/pem-files.ts'
+
+const SYSLOG_PROTOCOLS = ['udp', 'tcp', 'tls'] as const
+const SYSLOG_PORTS = { udp: 514, tcp: 514, tls: 6514 }
+
+/** The commands that forward the audit log. `show audit` is a query. */
+export const auditSyslogCommands: AdminCommandSpecs = {
+  'config ts set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>]':
+    {
+      summary:
+        'Forward the audit log to a syslog server (default: TCP, or TLS with a CA; port 514, or 6514 for TLS)',
+      values: {
+        file: "PEM file with the CA certificates that verify the syslog server's certificate",
+        name: "DNS name in the syslog server's certificate (default: its IP address)",
+      },
+      examples: [
+        'netq config ts set audit-syslog 10.0.0.9 protocol tls ca ca.pem server-name logs.example.net',
+      ],
+      readsFile: true,
+      path: '/v1/audit-syslog/set',
+      body(args) {
+        const { ip, file, name } = args
+        const protocol = SYSLOG_PROTOCOLS.find((word) => args[word] === true) ?? (file ? 'tls' : 'tcp')
+        const port = Number(args['1-65535'] ?? SYSLOG_PORTS[protocol])
+        return { host: ip, port, protocol, file, ca: file && readCaFile(String(file)), serverName: name }
+      },
+    },
+  'config ts show audit-syslog': {
+    summary: 'Show where the audit log is forwarded, and whether that works',
+    path: '/v1/audit-syslog/show',
+  },
+  'config ts del audit-syslog': { summary: 'Stop forwarding the audit log', path: '/v1/audit-syslog/delete' },
+}

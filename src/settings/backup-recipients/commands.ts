@@ -1,0 +1,27 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { NAME_HELP } from '../framework/cli/value-help.ts'
+
+export const backupRecipientCommands: AdminCommandSpecs = {
+  'config ts add backup-recipient <name> key <public-key>': {
+    summary: 'Encrypt the backups of all servers to this age public key',
+    values: {
+      name: NAME_HELP,
+      'public-key': 'an age public key (age1...), as printed by age-keygen',
+    },
+    examples: [
+      'netq config ts add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
+    ],
+    path: '/v1/recipients/add',
+    body: (args) => ({ name: args.name, recipient: args['public-key'] }),
+  },
+  'config ts show backup-recipient': {
+    summary: 'List the public keys to which backups are encrypted',
+    path: '/v1/recipients/show',
+  },
+  'config ts del backup-recipient <name>': {
+    summary: 'Stop encrypting new backups to this public key',
+    values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
+    path: '/v1/recipients/delete',
+    body: ({ name }) => ({ name }),
+  },
+}

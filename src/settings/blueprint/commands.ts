@@ -1,0 +1,17 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { readUpload } from '../../cli/core/user-files.ts'
+import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
+
+export const blueprintCommands: AdminCommandSpecs = {
+  'config ts add blueprint <file>': {
+    summary: 'Set the expected cabling for check topology, from a DOT or JSON file',
+    values: { file: 'path of the topology file; DOT edges look like "leaf01":"swp51" -- "spine01":"swp1"' },
+    examples: ['netq config ts add blueprint topology.dot'],
+    readsFile: true,
+    path: '/v1/blueprint/add',
+    body: ({ file }) =>
+      readUpload(String(file), MAX_BLUEPRINT_UPLOAD_BYTES, 'Remove everything but the links from the file.'),
+  },
+  'config ts show blueprint': { summary: 'Show the expected cabling', path: '/v1/blueprint/show' },
+  'config ts del blueprint': { summary: 'Delete the expected cabling', path: '/v1/blueprint/delete' },
+}

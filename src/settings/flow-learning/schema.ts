@@ -1,0 +1,16 @@
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { defineScalarSetting } from '../framework/scalar-setting.ts'
+
+export const flowLearningSetting = defineScalarSetting({
+  name: 'flow-learning',
+  restore: 'adopt',
+  values: ['on', 'off'],
+  default: 'off',
+  commands: {
+    set: 'Let agents summarize their TCP sockets, so that netq learns the flows in use. It is off by default',
+    show: 'Show whether flows are learned',
+    example: 'on',
+  },
+  guide: 'guides/flows.md',
+  requiredProtocol: PROTOCOL_VERSIONS.flows,
+})

@@ -1,0 +1,35 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { parseTime } from '../../text/parse/time.ts'
+
+const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
+
+export const snapshotCommands: AdminCommandSpecs = {
+  'config ts add snapshot <name> [<time>]': {
+    aliases: { moment: 'snapshot' },
+    summary: 'Save a named snapshot of the current or an earlier time, for use in any time argument',
+    values: { name: SNAPSHOT_HELP },
+    examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
+    path: '/v1/moments/add',
+    body: ({ name, time }) => ({ name, time: time && parseTime(String(time), Date.now()) }),
+  },
+  // History already holds the state, so a snapshot only records the time.
+  'check all save <name>': {
+    summary: 'Save a snapshot as a baseline for later comparison: netq check all against <name>',
+    values: { name: SNAPSHOT_HELP },
+    examples: ['netq check all save before-upgrade'],
+    path: '/v1/moments/add',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts show snapshot': {
+    aliases: { moment: 'snapshot' },
+    summary: 'List the snapshots, oldest first',
+    path: '/v1/moments/show',
+  },
+  'config ts del snapshot <name>': {
+    aliases: { moment: 'snapshot' },
+    summary: 'Delete a snapshot. History is not affected',
+    values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
+    path: '/v1/moments/delete',
+    body: ({ name }) => ({ name }),
+  },
+}

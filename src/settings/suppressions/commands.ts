@@ -1,0 +1,35 @@
+import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { toWireCheckName } from '../../contracts/queries/check-specs.ts'
+import { parseDuration } from '../../text/parse/time.ts'
+import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
+
+export const suppressionCommands: AdminCommandSpecs = {
+  'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
+    {
+      summary: 'Suppress known check failures for a set duration or until they change',
+      values: {
+        name: NAME_HELP,
+        check: CHECK_HELP,
+        text: "glob or /regex/ for a failure's interface, peer or reason, or column=pattern: swp51, 'peerName=swp5*'",
+      },
+      examples: [
+        'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
+        "netq config ts add suppression spare-links check interfaces about 'swp3*'",
+      ],
+      path: '/v1/suppressions/add',
+      body({ name, check, tests, hostname, text, span }) {
+        const forMs = parseDuration(String(span))
+        return { name, check: toWireCheckName(check), tests, hostname, about: text, forMs }
+      },
+    },
+  'config ts show suppression': {
+    summary: 'List the suppressions, with their expiry and creator',
+    path: '/v1/suppressions/show',
+  },
+  'config ts del suppression <name>': {
+    summary: 'Delete a suppression, so that its failures are reported again',
+    values: { name: { description: 'suppression name', completeFrom: 'suppressions' } },
+    path: '/v1/suppressions/delete',
+    body: ({ name }) => ({ name }),
+  },
+}
