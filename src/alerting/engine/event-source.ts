@@ -18,6 +18,7 @@ import { isLasting, isProblem, isStillFailing, toBounce, toEventCondition } from
 
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
+/** A bounce only groups other conditions. Past this number, they page without it. */
 const MAX_BOUNCES_PER_POLL = 1000
 
 export type EventSourceStore = Pick<

@@ -11,7 +11,8 @@ import {
 } from './netfilter.ts'
 import { OverflowMeter } from './overflow-meter.ts'
 
-const MAX_LIMITS = 100
+/** Every limit is measured. Of more rows than this, those that drop are reported first. */
+const MAX_LIMIT_ROWS = 100
 const MAX_RULE_CHARS = 300
 /** nft prints the match of iptables-nft in several ways, depending on its version and its build. */
 const LIMIT_MATCH = /\bct count\b|\bconnlimit\b|\bxt_connlimit\b|#conn /
@@ -34,16 +35,19 @@ export function createLinuxConnectionLimitTable(): LinuxTableDefinition {
   return defineLinuxTable(connectionLimitTable, {
     sources: [nftablesSource, legacyIptablesSource],
     parse(outputs, at = Date.now()) {
-      const limits = outputs.flatMap((output = '') => listLimits(output)).slice(0, MAX_LIMITS)
+      const limits = outputs.flatMap((output = '') => listLimits(output))
       const previous = meters
       meters = new Map()
-      return limits.flatMap(({ row, dropped }) => {
+      const rows = limits.flatMap(({ row, dropped }) => {
         if (dropped === undefined) return { ...row, state: 'unknown' }
         const key = JSON.stringify(row)
         const meter = previous.get(key) ?? new OverflowMeter()
         meters.set(key, meter)
         return meter.update(dropped, at) ? { ...row, state: 'dropping' } : []
       })
+      const dropping = rows.filter(({ state }) => state === 'dropping')
+      const uncounted = rows.filter(({ state }) => state === 'unknown')
+      return [...dropping, ...uncounted].slice(0, MAX_LIMIT_ROWS)
     },
   })
 }

@@ -109,6 +109,13 @@ describe('connection limits', () => {
     expect(evaluate(rule, [0, 40])).toMatchObject([{ state: 'unknown' }])
   })
 
+  test('a limit that drops is reported after as many others as the table has rows', () => {
+    const uncounted = repeat(100, 'ct count over 9 drop')
+    const rows = evaluate([...uncounted, 'ct count over 5 counter drop'].join('\n\t\t'), [0, 40])
+    expect(rows).toHaveLength(uncounted.length)
+    expect(rows[0]).toMatchObject({ state: 'dropping', position: uncounted.length + 2 })
+  })
+
   test.each(['ct count over 5 counter log prefix "drop"', 'tcp dport 80 counter drop comment "ct count"'])(
     '%s is no limit',
     (rule) => expect(evaluate(rule, [0, 40])).toEqual([]),
