@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { formatHoldNotice } from '../../settings/devices/held-device.ts'
-import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../../settings/enrollment/schema.ts'
+import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../../settings/enrollment/modes.ts'
 import {
   formatLimitScope,
   formatLimitUnit,
@@ -8,7 +8,7 @@ import {
   limitNames,
   toLimitCliName,
 } from '../../settings/limits/schema.ts'
-import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../../settings/read-access/schema.ts'
+import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../../settings/read-access/modes.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
-import { ENROLLMENT_MODES } from '../../settings/enrollment/schema.ts'
+import { ENROLLMENT_MODES } from '../../settings/enrollment/modes.ts'
 import { MAX_CONFIGURATION_BYTES } from '../../settings/framework/configuration.ts'
 import { namedRecordSchema } from '../../settings/framework/named-setting.ts'
 import { namedSettingEditSchema } from '../../settings/framework/registry.ts'

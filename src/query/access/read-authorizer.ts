@@ -7,7 +7,7 @@ import {
   parseNodeIdentity,
 } from '../../contracts/protocol/read-access.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import type { ReadAccessMode } from '../../settings/read-access/schema.ts'
+import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'
 import { AnonymousReaderLog } from './anonymous-reader-log.ts'

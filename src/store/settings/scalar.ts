@@ -1,5 +1,5 @@
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import type { ReadAccessMode } from '../../settings/read-access/schema.ts'
+import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readAccessSetting } from '../../settings/read-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 

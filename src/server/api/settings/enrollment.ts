@@ -6,8 +6,8 @@ import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../contracts/protocol/peer.ts'
+import { ENROLLMENT_MODE_DESCRIPTIONS } from '../../../settings/enrollment/modes.ts'
 import {
-  ENROLLMENT_MODE_DESCRIPTIONS,
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
   type PendingAgent,

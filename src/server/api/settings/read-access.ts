@@ -1,7 +1,7 @@
 import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from '../../../settings/read-access/schema.ts'
+import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from '../../../settings/read-access/modes.ts'
 import { readReadAccess } from '../../../store/settings/scalar.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import { type LocalStoreDeps, openLocalStore, type SettingView } from '../core/forward-to-master.ts'
