@@ -57,6 +57,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/contracts/change-gate/': ['system/console/changes', 'system/query/junit'],
   'src/contracts/cluster/': [...FORMATION, 'system/server/engine-upgrade'],
   'src/settings/': ['cluster/server/administration', 'cluster/server/read-access', ...QUERIES],
+  'src/settings/framework/server/': ['cluster/server/configuration'],
   'src/settings/labels/': ['system/cli/ansible-inventory', 'cluster/notifier/labels'],
   'src/settings/thresholds/': ['cluster/notifier/thresholds'],
   'src/network/': [...CHECKS, 'system/network/', 'system/lab/fabric', 'system/lab/random'],

@@ -1,9 +1,9 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { ConfigError } from '../config/yaml-validation.ts'
-import { UPLOAD_PARSERS } from '../server/api/settings/upload-parsers.ts'
-import { runConfigurationTask } from '../server/configuration/tasks.ts'
+import { runConfigurationTask } from '../settings/framework/server/tasks.ts'
+import { UPLOAD_PARSERS } from '../settings/framework/server/upload-parsers.ts'
 
-/** Worker thread of cts-auth that parses one uploaded file (server/api/settings/parse-worker.ts). */
+/** Worker thread of cts-auth that parses one uploaded file (settings/framework/server/parse-worker.ts). */
 const tasks = { ...UPLOAD_PARSERS, configuration: runConfigurationTask }
 const { kind, path, text } = workerData as { kind: keyof typeof tasks; path: string; text: string }
 try {

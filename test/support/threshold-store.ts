@@ -17,13 +17,13 @@ import { SETTING_WRITE_RPCS } from '../../src/contracts/protocol/setting-writes.
 import { PROTOCOL_VERSION } from '../../src/contracts/protocol/version.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { QueryExecutor } from '../../src/query/service/executor.ts'
-import { registerDeviceRoutes } from '../../src/server/api/devices/routes.ts'
-import { registerLabelRoutes } from '../../src/server/api/settings/labels.ts'
+import { registerDeviceRoutes } from '../../src/settings/devices/server/handlers.ts'
 import {
   registerNamedSettingRoutes,
   type SettingsDeps,
-} from '../../src/server/api/settings/named-settings.ts'
-import { registerThresholdRoutes } from '../../src/server/api/settings/thresholds.ts'
+} from '../../src/settings/framework/server/named-settings.ts'
+import { registerLabelRoutes } from '../../src/settings/labels/server/handlers.ts'
+import { registerThresholdRoutes } from '../../src/settings/thresholds/server/handlers.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
 import { startStore } from './redis.ts'

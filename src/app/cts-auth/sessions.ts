@@ -1,9 +1,9 @@
-import { readSsoSetting } from '../../server/api/settings/sso.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import { SessionMonitor } from '../../server/auth/session-monitor.ts'
 import { SessionManager } from '../../server/auth/sessions.ts'
 import { SsoSettingCache } from '../../server/auth/sso/setting-cache.ts'
 import { collectReports } from '../../server/control/decide/cluster-facts.ts'
+import { readSsoSetting } from '../../settings/sso/server/handlers.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
 

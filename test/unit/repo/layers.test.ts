@@ -32,7 +32,7 @@ function findSettingsRole(file: string): string {
 /** The directories that each directory may import, besides itself. `contracts` implies `settings/shared`. */
 const allowedImports: Record<string, readonly string[]> = {
   'src/settings/server': [
-    ...['server/api', 'server/configuration', 'server/audit', 'server/auth', 'server/control'],
+    ...['server/api', 'server/audit', 'server/auth', 'server/control'],
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'notifier'],
     ...['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   ],
@@ -42,10 +42,6 @@ const allowedImports: Record<string, readonly string[]> = {
     'settings/server',
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['server/audit', 'server/auth', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
-  ],
-  'src/server/configuration': [
-    ...['settings/server', 'server/api', 'server/audit', 'notifier'],
-    ...['store', 'contracts', 'config', 'platform', 'text'],
   ],
   'src/server/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],

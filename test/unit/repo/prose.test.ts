@@ -78,7 +78,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
-  'src/server/configuration/unresolved-secrets.ts': { why: 'formats of secrets', literals: ['*'] },
+  'src/settings/framework/server/unresolved-secrets.ts': { why: 'formats of secrets', literals: ['*'] },
   'src/platform/net/trusted-cas.ts': { why: 'PEM', literals: ['*'] },
   'src/notifier/channels/ca.ts': { why: 'PEM', literals: ['PRIVATE KEY-----'] },
   'src/notifier/channels/smtp-errors.ts': { why: 'SMTP commands and replies', literals: ['*'] },

@@ -11,7 +11,14 @@ import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { apiTokenSetting } from '../../../settings/api-tokens/schema.ts'
+import { readAuditForwarding } from '../../../settings/audit-syslog/server/handlers.ts'
 import { backupRecipientSetting } from '../../../settings/backup-recipients/schema.ts'
+import { getClearTextMode } from '../../../settings/clear-text/section.ts'
+import {
+  listServersWithoutReadAccess,
+  listUnreachableMembers,
+} from '../../../settings/read-access/section.ts'
+import { listUnconfirmedServers } from '../../../settings/store-access/section.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
@@ -20,11 +27,7 @@ import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/forward-to-master.ts'
 import { listOlderServers } from '../core/require-protocol.ts'
-import { readAuditForwarding } from '../settings/audit-syslog.ts'
-import { getClearTextMode } from '../settings/clear-text-setting.ts'
 import { truncateHostList } from '../settings/decommission.ts'
-import { listServersWithoutReadAccess, listUnreachableMembers } from '../settings/read-access.ts'
-import { listUnconfirmedServers } from '../settings/store-access.ts'
 import { readAccessSettings } from './access-settings.ts'
 
 const { create } = securityFindings

@@ -7,10 +7,10 @@ import {
 import { callDaemon } from '../../../http/client/rpc-client.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import { listClearTextClients } from '../../../settings/clear-text/section.ts'
+import { listMembers, listServersWithoutReadAccess } from '../../../settings/read-access/section.ts'
 import type { ClusterPollResult } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { listClearTextClients } from '../settings/clear-text-setting.ts'
-import { listMembers, listServersWithoutReadAccess } from '../settings/read-access.ts'
 
 type LocalClientsDeps = Pick<AdminCommandDeps, 'self' | 'local' | 'controller'> & {
   readonly paths: InstallPaths

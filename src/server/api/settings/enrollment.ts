@@ -13,6 +13,13 @@ import {
   type PendingAgent,
 } from '../../../settings/enrollment/schema.ts'
 import { type EnrollmentToken, SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
+import {
+  buildNamedRecord,
+  type NamedSettingRoute,
+  replyWithToken,
+  requireSettingName,
+  type SettingsDeps,
+} from '../../../settings/framework/server/named-settings.ts'
 import { listLabeledNodes } from '../../../settings/labels/node-labels.ts'
 import { REVOKED_OWNER } from '../../../settings/store-access/schema.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
@@ -38,13 +45,6 @@ import {
 } from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import { readDeviceNames, truncateHostList } from './decommission.ts'
-import {
-  buildNamedRecord,
-  type NamedSettingRoute,
-  replyWithToken,
-  requireSettingName,
-  type SettingsDeps,
-} from './named-settings.ts'
 
 interface ApprovalRequest {
   /** A hostname or a glob pattern. */

@@ -14,6 +14,7 @@ import {
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import type { EnrollmentToken } from '../../../settings/framework/named-setting.ts'
+import type { SettingsDeps } from '../../../settings/framework/server/named-settings.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../../store/settings/tokens.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
@@ -22,7 +23,6 @@ import { openLocalStore, replyWithCommandResults } from '../core/forward-to-mast
 import { findServedScript, formatPastedLine } from '../core/pasted-line.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import { createEnrollmentToken } from './enrollment.ts'
-import type { SettingsDeps } from './named-settings.ts'
 
 const DEFAULT_LIFETIME_MS = 86_400_000
 const MAX_LIFETIME_MS = 366 * DEFAULT_LIFETIME_MS

@@ -4,7 +4,7 @@ import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../../src/server/api/routes.ts'
-import { registerScalarSettingRoutes } from '../../../../src/server/api/settings/scalar-settings.ts'
+import { registerScalarSettingRoutes } from '../../../../src/settings/framework/server/scalar-settings.ts'
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 
 /** The admin API of a master whose peer C runs release 0.1.0, over a fake store that cannot be written. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseIntentFile } from '../../../../src/server/api/settings/intent-file.ts'
+import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseIntentFile } from '../../../../src/server/api/settings/intent-file.ts'
+import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseIntentFile } from '../../../../src/server/api/settings/intent-file.ts'
 import { formatIntentFile } from '../../../../src/settings/intent/schema.ts'
+import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 import { toTraceRules } from '../../../../src/settings/validations/saved-trace.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'

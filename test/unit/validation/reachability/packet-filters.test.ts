@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseIntentFile } from '../../../../src/server/api/settings/intent-file.ts'
+import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 import { ageOut, createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
 import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'

@@ -1,0 +1,107 @@
+import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { type AuditSyslog, auditSyslogSchema } from '../../../contracts/protocol/audit.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
+import { isUnicastAddress } from '../../../platform/net/unicast.ts'
+import {
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../../../server/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { readUnforwarded } from '../../../server/audit/syslog-forwarder.ts'
+import { readAuditState } from '../../../store/read/audit-log.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { formatEndpoint } from '../../../text/net/endpoint.ts'
+
+/** Registers the routes of `netq config ts set|del|show audit-syslog`. */
+export function registerAuditSyslogRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/set', async ({ body }, reply) => {
+    const syslog = parseAuditSyslog(body)
+    await requireProtocol(deps, PROTOCOL_VERSIONS.accessControl)
+    await writeSetting(deps, 'audit', { do: 'forward', syslog })
+    const result = commandResults.create('audit-syslog-set', { server: formatUrl(syslog) })
+    return replyWithCommandResults(reply, body, result)
+  })
+  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/delete', async ({ body }, reply) => {
+    const { syslog } = await readAuditState(await openLocalStore(deps))
+    if (!syslog) throw new ApiError(apiErrors.create('no-audit-syslog'))
+    await writeSetting(deps, 'audit', { do: 'forward', syslog: null })
+    return replyWithCommandResults(reply, body, commandResults.create('audit-syslog-deleted'))
+  })
+  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/show', async ({ body }, reply) => {
+    const forwarding = await readAuditForwarding(deps)
+    const view = {
+      json: () => ({ auditSyslog: forwarding ?? null }),
+      text: () => formatForwarding(forwarding),
+    }
+    return replyFromLocalStore(deps, reply, body, view)
+  })
+}
+
+interface AuditForwarding {
+  /** For example `tls://10.0.0.9:6514`. */
+  readonly server: string
+  readonly protocol: AuditSyslog['protocol']
+  /** The name that the server's certificate must have; null without TLS. */
+  readonly serverName: string | null
+  /** The age of the oldest entry that has not been forwarded; null if there is none. */
+  readonly behindSeconds: number | null
+  /** The reason why the last attempt failed; null if it succeeded. */
+  readonly problem: string | null
+}
+
+/** Returns undefined if the audit log is not forwarded. Rejects if the local Redis is unreachable. */
+export async function readAuditForwarding(deps: LocalStoreDeps): Promise<AuditForwarding | undefined> {
+  const store = await openLocalStore(deps)
+  const state = await readAuditState(store)
+  const { syslog, problem = null } = state
+  if (!syslog) return undefined
+  const [oldest] = (await readUnforwarded(store, state, 1)).entries
+  return {
+    server: formatUrl(syslog),
+    protocol: syslog.protocol,
+    serverName: syslog.protocol === 'tls' ? (syslog.serverName ?? syslog.host) : null,
+    behindSeconds: oldest ? Math.max(0, Date.now() - oldest.time) / 1000 : null,
+    problem,
+  }
+}
+
+function formatForwarding(forwarding: AuditForwarding | undefined): string {
+  if (!forwarding)
+    return 'The audit log is not forwarded. To forward it: netq config ts set audit-syslog <ip>\n'
+  const { server, protocol, serverName, behindSeconds, problem } = forwarding
+  const sent = protocol === 'udp' ? 'all entries were sent; UDP does not confirm receipt' : 'up to date'
+  const progress =
+    behindSeconds === null ? sent : `the oldest unsent entry is ${formatAge(behindSeconds * 1000)} old`
+  return [
+    `Server: ${server}\n`,
+    serverName === null ? '' : `Certificate name: ${serverName}\n`,
+    `Status: ${problem === null ? '' : `failing (${problem}); `}${progress}\n`,
+  ].join('')
+}
+
+const formatUrl = ({ protocol, host, port }: AuditSyslog) => `${protocol}://${formatEndpoint(host, port)}`
+
+function parseAuditSyslog(body: unknown): AuditSyslog {
+  const reject = (problem: string) => new ApiError(apiErrors.create('bad-audit-syslog', { problem }))
+  const { data, error } = auditSyslogSchema.safeParse(body)
+  if (!data) throw reject(`${error.issues[0]!.path.join('.') || 'request'}: ${error.issues[0]!.message}`)
+  if (!isUnicastAddress(data.host)) throw reject(`${data.host} is not a unicast address`)
+  if (data.protocol !== 'tls') {
+    if (data.ca === undefined && data.serverName === undefined) return data
+    throw reject('ca and server-name require protocol tls')
+  }
+  if (data.ca === undefined)
+    throw reject("protocol tls requires ca <file>, with the certificate of the server's CA")
+  const certificates = parseCertificates(data.ca)
+  if (!certificates) throw reject('the CA file must contain valid certificates in PEM format')
+  // Only the certificates are stored, even if the file also has a private key.
+  return { ...data, ca: certificates.join('') }
+}

@@ -1,0 +1,254 @@
+import {
+  type DeviceTestResult,
+  deviceTestResultSchema,
+  TEST_DEVICE_PATH,
+  TEST_DEVICE_TIMEOUT_MS,
+} from '../../../contracts/devices/poller-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { formatServiceCommand } from '../../../platform/daemon/container.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { openLocalStore, writeSetting } from '../../../server/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import type { SettingsDeps } from '../../framework/server/named-settings.ts'
+import type { Credential } from '../credential.ts'
+import { isTokenDevice } from '../device-hold.ts'
+import { DRIVERS, getTransport } from '../drivers.ts'
+import { parseDeviceFingerprint } from '../fingerprint.ts'
+import type { Profiles } from '../profile.ts'
+import { type Device, type DeviceEndpoint, formatDeviceAddress, MAX_DEVICES } from '../schema.ts'
+import {
+  chooseDriver,
+  type DeviceEntry,
+  describeAgentName,
+  parseDeviceEntry,
+  toDeviceName,
+} from './device-entry.ts'
+import { type JumpFields, parseJumpFields } from './jump-entry.ts'
+
+export interface DeviceDeps extends SettingsDeps {
+  readonly paths: Pick<InstallPaths, 'pollerSocket'>
+}
+
+/** A valid entry. Without a name, the device's system name is used. */
+export interface PlannedDevice {
+  readonly endpoint: DeviceEndpoint & JumpFields
+  /** The inventory's connection settings that do not count. */
+  readonly ignored: readonly string[]
+  /** The address, with the port unless it is the standard one. */
+  readonly address: string
+  readonly credential: Credential
+  readonly name?: string
+  /** The record that it replaces. */
+  readonly previous?: Device
+  /** The token that stays its author, because the device keeps that token's jump host. */
+  readonly by?: string
+  /** Nothing identifies the device yet, so its test trusts the certificate or host key that it finds. */
+  readonly isFirstUse: boolean
+}
+
+/** In place of `unreachable` or `login-refused`, the state is `untested` if the poller did not answer. */
+export type TestOutcome =
+  | Extract<DeviceTestResult, { state: 'ok' }>
+  | {
+      readonly state: 'unreachable' | 'login-refused' | 'untested'
+      readonly problem: string
+      readonly fingerprint?: string | undefined
+      readonly jumpFingerprint?: string | undefined
+    }
+
+interface StoredState {
+  readonly credentials: ReadonlyMap<string, Credential>
+  readonly byName: ReadonlyMap<string, Device>
+  readonly byAddress: ReadonlyMap<string, Device>
+  readonly agentHosts: ReadonlySet<string>
+  readonly profiles: Profiles
+}
+
+const POLLER_MARGIN_MS = 5000
+
+export const CHANGED_MEANWHILE =
+  'the device has just been changed, or this server lags behind the master. Try again'
+
+const describeUsedAddress = (address: string, other: string) =>
+  `${address} is already the device ${other}. To rename it, first run \`netq del device ${other}\``
+
+/** Validates, tests and stores devices. Problems are lowercase clauses without a final period. */
+export class DeviceAdder {
+  private readonly deps: DeviceDeps
+  private readonly by: string
+  private readonly stored: StoredState
+
+  private constructor(deps: DeviceDeps, by: string, stored: StoredState) {
+    this.deps = deps
+    this.by = by
+    this.stored = stored
+  }
+
+  /** Throws ApiError if a server's release has no devices. */
+  static async open(deps: DeviceDeps, by: string): Promise<DeviceAdder> {
+    await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
+    const store = await openLocalStore(deps)
+    const [{ credentials, devices }, agentHosts] = await Promise.all([
+      readDevicesWithCredentials(store),
+      readAgentHosts(store),
+    ])
+    return new DeviceAdder(deps, by, {
+      credentials: new Map(credentials.map((credential) => [credential.name, credential])),
+      byName: new Map(devices.map((device) => [device.name, device])),
+      byAddress: new Map(devices.map((device) => [formatDeviceAddress(device), device])),
+      agentHosts,
+      profiles: parseProfiles(await store.redis.hvals(store.keys.profiles)),
+    })
+  }
+
+  get freeSlots(): number {
+    return MAX_DEVICES - this.stored.byName.size
+  }
+
+  /** Finds the mistakes that need no test. The master checks again when it stores the device. */
+  plan(entry: DeviceEntry, defaultJumpCredential?: string): PlannedDevice | string[] {
+    const { credentials, byName, byAddress, agentHosts } = this.stored
+    const parsed = parseDeviceEntry(entry)
+    const problems = Array.isArray(parsed) ? parsed : []
+    const credential = credentials.get(entry.credential ?? '')
+    if (!credential) problems.push(this.describeMissingCredential(entry))
+    if (!credential || Array.isArray(parsed)) return problems
+    const known = parsed.name ? byName.get(parsed.name) : byAddress.get(formatDeviceAddress(parsed))
+    const driver = chooseDriver(entry, credential.login, known?.driver)
+    if (typeof driver !== 'string') return [driver.problem]
+    const { port: standardPort, identity } = getTransport(driver)
+    const { settings = [] } = entry
+    const used = settings.filter(
+      (one) =>
+        one.transport === DRIVERS[driver].transport &&
+        !(one.port && parsed.port) &&
+        !(one.jump && entry.jump),
+    )
+    const inherited = parseDeviceEntry({
+      address: parsed.address,
+      port: used.findLast((one) => one.port)?.port,
+    })
+    if (Array.isArray(inherited)) return inherited
+    const { port = inherited.port ?? standardPort } = parsed
+    const location = { driver, address: parsed.address, ...(port !== standardPort && { port }) }
+    const address = formatDeviceAddress(location)
+    const sameAddress = byAddress.get(address)
+    const name = parsed.name ?? sameAddress?.name
+    if (name !== undefined && agentHosts.has(name)) return [describeAgentName(name)]
+    if (sameAddress && sameAddress.name !== name) return [describeUsedAddress(address, sameAddress.name)]
+    const previous = byName.get(name ?? '')
+    // A device that is added again keeps its jump host, or its login would go somewhere else.
+    const kept = DRIVERS[driver].transport === 'ssh' ? previous : undefined
+    const listed = entry.jump ?? used.findLast((one) => one.jump)?.jump
+    const named = listed ?? kept?.jump
+    const jump = named === 'none' ? undefined : named
+    const jumpCredential = entry.jumpCredential ?? (jump && (defaultJumpCredential ?? kept?.jumpCredential))
+    const jumpFields = parseJumpFields(
+      { jump, jumpCredential },
+      driver,
+      (one) => credentials.get(one)?.login,
+      byName.values(),
+    )
+    if (typeof jumpFields === 'string') return [jumpFields]
+    // The operator has not seen a jump host that a token chose, and the test would send it a secret.
+    const tokenRoute = listed === undefined && kept?.jump && isTokenDevice(kept) ? kept : undefined
+    if (
+      tokenRoute &&
+      (tokenRoute.isHeld ||
+        tokenRoute.credential !== credential.name ||
+        tokenRoute.jumpCredential !== jumpFields.jumpCredential)
+    )
+      return [
+        `an API token chose its jump host ${tokenRoute.jump}. Give a jump host or \`jump none\`, or first run \`netq accept device ${tokenRoute.name}\``,
+      ]
+    const given =
+      entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
+    if (given && 'problem' in given) return [given.problem]
+    // A device that was added before is never trusted blindly again, whether or not it has a pin.
+    const isKnown = previous !== undefined && getTransport(previous.driver).identity === identity
+    const fingerprint = given?.fingerprint ?? (isKnown ? previous.fingerprint : undefined)
+    return {
+      endpoint: { ...location, ...jumpFields, ...(fingerprint && { fingerprint }) },
+      ignored: settings.filter((one) => !used.includes(one)).map((one) => one.name),
+      address,
+      credential,
+      isFirstUse: identity !== undefined && !isKnown && !given,
+      ...(name !== undefined && { name }),
+      ...(previous && { previous }),
+      ...(tokenRoute && { by: tokenRoute.by }),
+    }
+  }
+
+  /** Does not repeat the name, because a community in its place is a likely mistake. */
+  private describeMissingCredential({ credential }: DeviceEntry): string {
+    const names = [...this.stored.credentials.keys()]
+    const advice =
+      names.length > 0 ? `Use one of ${formatShortList(names)}` : 'Add one first, with `netq add credential`'
+    return `${credential === undefined ? 'no credential is given' : 'no credential has that name'}. ${advice}`
+  }
+
+  /** Has this server's poller read the device once. */
+  async test({ endpoint, credential: { login }, previous, isFirstUse }: PlannedDevice): Promise<TestOutcome> {
+    const { credentials, profiles } = this.stored
+    const jump = endpoint.jump && {
+      jumpLogin: credentials.get(endpoint.jumpCredential ?? '')?.login ?? login,
+    }
+    const custom = Object.keys(profiles).length > 0 && { profiles }
+    try {
+      const result = await callDaemon(
+        this.deps.paths.pollerSocket,
+        TEST_DEVICE_PATH,
+        { endpoint, login, name: previous?.name, ...jump, ...custom, ...(isFirstUse && { isFirstUse }) },
+        TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
+        { schema: deviceTestResultSchema },
+      )
+      if (result.state === 'ok') return result
+      const { state, reason, ...pins } = result
+      return { state, problem: `${state.replace('-', ' ')}: ${reason}`, ...pins }
+    } catch (error) {
+      const start = formatServiceCommand('start', 'netq-poller')
+      const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Use another server, or run \`${start}\``
+      return { state: 'untested', problem }
+    }
+  }
+
+  /** Stores a device on the master. Returns its name, or why it was refused. */
+  async store(
+    planned: PlannedDevice,
+    test: TestOutcome,
+  ): Promise<{ readonly name: string; readonly isUpdate: boolean } | { readonly problem: string }> {
+    const { endpoint, address, credential, previous, by = this.by } = planned
+    const systemName = test.state === 'ok' ? (test.systemName ?? '') : ''
+    const name = planned.name ?? toDeviceName(systemName) ?? toDeviceName(endpoint.address)
+    if (name === undefined) {
+      const cause = systemName
+        ? `its system name \`${systemName}\` does not identify it`
+        : 'its system name is unknown'
+      return { problem: `the device needs a name, because ${cause}. Give it one` }
+    }
+    // Pollers notice a change by a later time, and the servers' clocks may differ.
+    const created = Math.max(Date.now(), credential.created + 1, (previous?.created ?? 0) + 1)
+    const { fingerprint, jumpFingerprint } = test
+    const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
+    // An older poller would connect directly.
+    if (endpoint.jump) await requireProtocol(this.deps, PROTOCOL_VERSIONS.configuration)
+    const device = { name, created, by, ...endpoint, ...pin, credential: credential.name }
+    const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
+    // Two devices may have the same system name, so only a name from the operator moves a device.
+    const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const
+    const { outcome, others } = await writeSetting(this.deps, 'devices', edit)
+    if (outcome === 'ADDED' || outcome === 'UPDATED') return { name, isUpdate: outcome === 'UPDATED' }
+    if (outcome === 'AGENT') return { problem: describeAgentName(name) }
+    if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, others[0] ?? '') }
+    if (outcome === 'CHANGED') return { problem: CHANGED_MEANWHILE }
+    if (outcome === 'FULL') return { problem: `the limit of ${MAX_DEVICES} devices has been reached` }
+    if (outcome === 'NOCREDENTIAL') return { problem: `the credential ${credential.name} has been deleted` }
+    return {
+      problem: `a device named ${name} exists at another address. Give this one another name, or give the name ${name} to change that device's address`,
+    }
+  }
+}

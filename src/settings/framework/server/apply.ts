@@ -1,0 +1,173 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import type { AuditActor } from '../../../contracts/events/audit.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import type { Logger } from '../../../platform/log.ts'
+import {
+  openLocalStore,
+  replyFromLocalStore,
+  writeSetting,
+} from '../../../server/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { requireTokenScope, runTokenChange } from '../../../server/api/core/token-change.ts'
+import { APPLIED_CHANGE_ACTION, describeAppliedChanges } from '../../../server/audit/applied-changes.ts'
+import type { AuditRecorder } from '../../../server/audit/recorder.ts'
+import { getAuditActor } from '../../../server/audit/request-actor.ts'
+import { readAgentHosts } from '../../../store/settings/devices.ts'
+import { toSafeJson } from '../../../text/format/json.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import {
+  APPLY_PATH,
+  type ApplyRequest,
+  type ApplyResult,
+  EXPORT_PATH,
+  formatApplyResult,
+  MAX_CONFIGURATION_BYTES,
+  TOKEN_CONFIGURATION_PATH,
+} from '../configuration.ts'
+import type { SettingsDeps } from './named-settings.ts'
+import { parseInWorker, rejectMistakes } from './parse-worker.ts'
+import type { ConfigurationPlan } from './plan.ts'
+import type { PlanInputs } from './section.ts'
+import { readStoredConfiguration, type StoredConfiguration } from './stored-configuration.ts'
+import type { ConfigurationTask } from './tasks.ts'
+
+const MAX_ATTEMPTS = 5
+const MAX_RETRY_DELAY_MS = 200
+const MAX_SECRETS = 10_000
+
+interface ConfigurationDeps extends SettingsDeps {
+  readonly audit: AuditRecorder
+  readonly log: Logger
+}
+
+const dryRun = z.boolean().optional()
+const applySchema: z.ZodType<ApplyRequest> = z.union([
+  z.object({
+    file: z.string().max(4096).optional(),
+    text: z.string(),
+    secrets: z
+      .array(z.tuple([z.string(), z.string()]))
+      .max(MAX_SECRETS)
+      .optional(),
+    paths: z
+      .array(z.tuple([z.string(), z.string().max(4096)]))
+      .max(MAX_SECRETS)
+      .optional(),
+    prune: z.boolean().optional(),
+    dryRun,
+  }),
+  z.object({
+    do: z.enum(['add', 'set', 'delete']),
+    what: z.string().max(40),
+    name: z.string().max(253),
+    value: z.unknown().optional(),
+    dryRun,
+  }),
+])
+const exportSchema = z.object({ json: z.boolean().optional(), schema: z.boolean().optional() })
+const tokenCallSchema = z.object({
+  token: z.string(),
+  address: z.string(),
+  request: applySchema.optional(),
+  schema: z.boolean().optional(),
+})
+
+const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
+  parseInWorker<T>('configuration', 'the configuration', JSON.stringify(task)).catch(rejectMistakes)
+
+/** Registers `netq export` and `netq apply`, for the CLI, the console and the REST API. */
+export function registerConfigurationRoutes(server: FastifyInstance, deps: ConfigurationDeps): void {
+  const options = { bodyLimit: 2 * MAX_CONFIGURATION_BYTES }
+  // In a queue, this server's requests do not conflict with each other.
+  let queue: Promise<unknown> = Promise.resolve()
+  const apply = (request: ApplyRequest, user: string, actor: AuditActor, isAdministrator: boolean) => {
+    const result = queue.then(() =>
+      applyRequest(deps, request, { by: `${user} on ${deps.self}`, isAdministrator }, actor),
+    )
+    queue = result.catch(() => {})
+    return result
+  }
+  server.post(EXPORT_PATH, async ({ body }, reply) => {
+    const { json, schema } = validateRequest(exportSchema, body, 'invalid export')
+    const format = schema ? 'schema' : json ? 'json' : 'yaml'
+    const result = await runTask<{ text: string }>({ stored: await readInitialized(deps), format })
+    // Staleness is a warning even for JSON, because the document has no place for notes.
+    const text = () => (format === 'yaml' ? result.text : `${toSafeJson(result, 2)}\n`)
+    return replyFromLocalStore(deps, reply, undefined, { json: () => result, text })
+  })
+  server.post<{ Body: JsonFlagRequest }>(APPLY_PATH, options, async (call, reply) => {
+    const { body, raw } = call
+    const request = validateRequest(applySchema, body, 'invalid configuration')
+    const result = await apply(request, deps.resolveUser(raw), getAuditActor(call), true)
+    return body.json ? result : reply.type('text/plain').send(formatApplyResult(result))
+  })
+  server.post(TOKEN_CONFIGURATION_PATH, options, async ({ body }) => {
+    const { request, schema, ...caller } = validateRequest(tokenCallSchema, body, 'invalid configuration')
+    if (request)
+      return runTokenChange(deps, 'configure', { ...caller, action: 'netq apply', request }, (user, actor) =>
+        apply(request, user, actor, false),
+      )
+    await requireTokenScope(deps, 'configure', caller.token)
+    return runTask({ stored: await readInitialized(deps), format: schema ? 'schema' : 'json' })
+  })
+}
+
+/** A replica before its first sync would export an empty configuration, which `prune` could then enforce. */
+async function readInitialized(deps: ConfigurationDeps): Promise<StoredConfiguration> {
+  const stored = await readStoredConfiguration(await openLocalStore(deps))
+  if (stored.cluster.id === undefined) throw new ApiError(apiErrors.create('configuration-outdated'))
+  return stored
+}
+
+/** Even a plan without changes goes to the master, which confirms that this server's copy is current. */
+async function applyRequest(
+  deps: ConfigurationDeps,
+  request: ApplyRequest,
+  author: Pick<PlanInputs, 'by' | 'isAdministrator'>,
+  actor: AuditActor,
+): Promise<ApplyResult> {
+  await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const agentHosts = [...(await readAgentHosts(await openLocalStore(deps)))]
+    const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
+    const plan = await runTask<ConfigurationPlan>({ request, inputs })
+    // An older poller would not hold them.
+    if (plan.result.held.length > 0) await requireProtocol(deps, PROTOCOL_VERSIONS.tokenGuards)
+    if (await commitPlan(deps, plan, actor)) {
+      const { result, edit } = plan
+      const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
+      if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
+      return result
+    }
+    await sleep(Math.random() * MAX_RETRY_DELAY_MS)
+  }
+  throw new ApiError(apiErrors.create('configuration-outdated'))
+}
+
+/** Stores a plan and audits its changes. Returns false, with nothing stored, if the plan is outdated. */
+async function commitPlan(
+  deps: ConfigurationDeps,
+  { result, edit }: ConfigurationPlan,
+  actor: AuditActor,
+): Promise<boolean> {
+  const recordChanges = (outcome: 'succeeded' | 'unknown') =>
+    deps.audit.recordLists(
+      { ...actor, action: APPLIED_CHANGE_ACTION, result: outcome },
+      describeAppliedChanges(result.dryRun ? [] : result.changes),
+    )
+  try {
+    if ((await writeSetting(deps, 'configuration', edit)).outcome !== 'OK') return false
+  } catch (error) {
+    // The master may have stored a change that it could not confirm.
+    if (!(error instanceof ApiError && error.reason.code === 'nobody-to-keep-it'))
+      await recordChanges('unknown')
+    throw error
+  }
+  await recordChanges('succeeded')
+  return true
+}

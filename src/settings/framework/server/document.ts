@@ -1,0 +1,111 @@
+/** The format of the configuration file. */
+
+import { z } from 'zod'
+import { loadYaml, yaml } from '../../../config/yaml/library.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
+import { credentialsSection, devicesSection } from '../../devices/section.ts'
+import { profilesSection } from '../../devices/server/profile-section.ts'
+import { intentSection } from '../../intent/section.ts'
+import { importedLabelsSection, labelsSection } from '../../labels/section.ts'
+import { limitsSection, settingsSection } from '../../limits/section.ts'
+import { channelsSection, filtersSection, notifierSection } from '../../notifier/section.ts'
+import { thresholdsSection } from '../../thresholds/section.ts'
+import type { FormSchema } from '../configuration.ts'
+import type { Fields, Section } from './section.ts'
+import type { StoredConfiguration } from './stored-configuration.ts'
+
+const FORMAT_VERSION = 1
+
+/** Each section may refer to those before it. */
+export const SECTIONS: readonly Section[] = [
+  settingsSection,
+  limitsSection,
+  labelsSection,
+  importedLabelsSection,
+  intentSection,
+  credentialsSection,
+  devicesSection,
+  profilesSection,
+  notifierSection,
+  channelsSection,
+  filtersSection,
+  thresholdsSection,
+]
+
+export const versionSchema = z
+  .literal(FORMAT_VERSION, `this release reads only \`version: ${FORMAT_VERSION}\``)
+  .optional()
+
+export const documentSchema = z.strictObject({
+  version: versionSchema,
+  ...Object.fromEntries(
+    SECTIONS.map(({ key, schema, noun, summary }) => [
+      key,
+      schema.optional().meta({ title: noun, description: summary }),
+    ]),
+  ),
+})
+
+export const isList = ({ schema }: Section): boolean => schema.def.type === 'array'
+
+/** A value without fields counts as one with an empty key. */
+export const toFields = (value: unknown): Fields => (isJsonObject(value) ? value : { '': value })
+
+export const listSecretFields = (section: Section, value: unknown): string[] =>
+  Object.keys(toFields(value)).filter((key) => value !== null && section.isSecret?.(key, value))
+
+export function replaceSecrets(
+  section: Section,
+  value: unknown,
+  replace: (key: string, secret: unknown) => unknown,
+): unknown {
+  const fields = { ...toFields(value) }
+  for (const key of listSecretFields(section, value)) fields[key] = replace(key, fields[key])
+  return isJsonObject(value) ? fields : fields['']
+}
+
+/** Returns the stored configuration, with a reference in place of each secret. */
+export function exportDocument(stored: StoredConfiguration): Fields {
+  const variables = new Set<string>()
+  const createReference = (...words: string[]) => {
+    let variable = ['netq', ...words.filter(Boolean)].join('_').toUpperCase().replace(/\W/g, '_')
+    // `a-b` and `a.b` are different objects.
+    while (variables.has(variable)) variable += '_'
+    variables.add(variable)
+    return `\${env:${variable}}`
+  }
+  const sections = SECTIONS.map((section) => {
+    const objects = [...section.read(stored)]
+    if (!section.isOrdered) objects.sort(([a], [b]) => naturalCompare(a, b) || (a < b ? -1 : 1))
+    const entries = objects.map(([name, value]) => [
+      name,
+      replaceSecrets(section, value, (key) => createReference(section.noun, name, key)),
+    ])
+    return [section.key, isList(section) ? entries.map(([, value]) => value) : Object.fromEntries(entries)]
+  })
+  return { version: FORMAT_VERSION, ...Object.fromEntries(sections) }
+}
+
+const HEADER = `# The configuration of netq. To apply it, run: netq apply <file>
+# It has no access control, sites, silences, suppressions, scheduled checks or blueprint.
+`
+
+export async function formatDocument(document: Fields): Promise<string> {
+  await loadYaml()
+  // Version 1.1 quotes `on` and `off`, which Ansible would read as booleans.
+  return HEADER + yaml.stringify(document, { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false })
+}
+
+/** Marks the secrets as `writeOnly`, so that a form hides them. */
+export function buildJsonSchema(): object {
+  const schema = z.toJSONSchema(documentSchema, { io: 'input' }) as FormSchema
+  for (const section of SECTIONS) {
+    const { items, additionalProperties } = schema.properties![section.key]!
+    for (const { properties = {} } of (items ?? (additionalProperties || {})).oneOf ?? [])
+      for (const [key, field] of Object.entries(properties))
+        if (section.isSecret?.(key, { type: properties.type!.const }))
+          Object.assign(field, { writeOnly: true })
+  }
+  return { title: 'netq configuration', ...schema, patternProperties: { '^x-': {} } }
+}

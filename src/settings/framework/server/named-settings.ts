@@ -1,0 +1,143 @@
+import type { IncomingMessage } from 'node:http'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { changeSetting } from '../../../contracts/change-gate/storage.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
+import {
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../../../server/api/core/forward-to-master.ts'
+import { checkHostPatterns } from '../../../server/api/core/host-patterns.ts'
+import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
+import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import type { NamedSettingRecord, NamedSettingView } from '../named-setting.ts'
+import { buildAddEdit, buildDeleteEdit, LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
+
+export interface SettingsDeps extends MasterForwardDeps {
+  /** Returns the name of the account that sent a request. */
+  resolveUser(request: IncomingMessage): string
+}
+
+export interface NamedSettingRoute {
+  readonly Body: JsonFlagRequest & { readonly name?: unknown }
+}
+
+/** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
+export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  for (const setting of NAMED_SETTINGS) {
+    server.post<NamedSettingRoute>(`/v1/${setting.key}/add`, async (request, reply) => {
+      const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
+      await requireProtocol(deps, setting.requiredProtocol?.(record))
+      const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
+      const token = setting.hasToken && generateApiToken()
+      await addNamedRecord(deps, setting, record, token && toApiTokenField(token, record))
+      const result = setting.describeAdded(record, token ?? '')
+      if (token) return replyWithToken(reply, request.body, result, token)
+      return replyWithCommandResults(reply, request.body, result, ...selections)
+    })
+    registerShowAndDeleteRoutes(server, deps, setting)
+  }
+}
+
+/** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
+export async function addNamedRecord<T extends NamedSettingRecord>(
+  deps: SettingsDeps,
+  setting: NamedSettingView<T>,
+  record: T,
+  digest?: string,
+): Promise<void> {
+  const { codes } = setting
+  const { outcome } = await writeSetting(deps, 'named', buildAddEdit(setting, record, digest))
+  if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
+  if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
+}
+
+export function registerShowAndDeleteRoutes(
+  server: FastifyInstance,
+  deps: SettingsDeps,
+  setting: NamedSettingView,
+): void {
+  const { key, codes } = setting
+  server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
+    const name = requireSettingName(request.body)
+    const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
+    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
+    return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
+  })
+  server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {
+    const stored = await readNamedRecords(await openLocalStore(deps), setting)
+    const records = setting.withBuiltins?.(stored) ?? stored
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => {
+        const lists = Map.groupBy(records, (record) => setting.selectJsonList?.(record) ?? key)
+        return Object.fromEntries([
+          [key, []],
+          ...[...lists].map(([name, list]) => [name, list.map(setting.toJson)]),
+        ])
+      },
+      text: () => formatRecords(setting, records, Date.now()),
+    })
+  })
+}
+
+/** Lists the record names by setting, for shell completion. A list is empty if Redis is unreachable. */
+export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<string, string[]>> {
+  const store = await openLocalStore(deps).catch(() => undefined)
+  const names: Record<string, string[]> = {}
+  for (const setting of LISTED_SETTINGS.filter(({ readAccess }) => readAccess === 'everyone')) {
+    const records = store ? await readNamedRecords(store, setting).catch(() => []) : []
+    names[setting.key] = records.map(({ name }) => name)
+  }
+  const rules = store ? await readThresholdRules(store).catch(() => []) : []
+  for (const [list, key] of Object.entries({
+    changes: changeSetting.key,
+    credentials: 'credentials',
+    devices: 'devices',
+  }))
+    names[list] = (await store?.redis.hkeys(store.keys.namedSetting({ key })).catch(() => []))?.sort() ?? []
+  return { ...names, thresholds: rules.map(({ name }) => name) }
+}
+
+/** Sends a new token. As text, the body is only the token, for scripts, and the explanation is a warning. */
+export function replyWithToken(
+  reply: FastifyReply,
+  body: JsonFlagRequest,
+  result: CommandResult,
+  token: string,
+): FastifyReply {
+  if (body.json) return replyWithCommandResults(reply, body, result)
+  reply.header(WARNING_HEADER, encodeURIComponent(commandResults.format(result)))
+  return reply.type('text/plain').send(`${token}\n`)
+}
+
+/** Builds the common fields of a new record. Throws ApiError if the request has no name. */
+export function buildNamedRecord(
+  { resolveUser, self }: SettingsDeps,
+  { body, raw }: FastifyRequest<NamedSettingRoute>,
+): NamedSettingRecord {
+  return { name: requireSettingName(body), created: Date.now(), by: `${resolveUser(raw)} on ${self}` }
+}
+
+export function requireSettingName(body: { name?: unknown } | undefined): string {
+  if (typeof body?.name !== 'string' || body.name === '')
+    throw new ApiError(apiErrors.create('token-missing'))
+  return body.name
+}
+
+function formatRecords(
+  { columns, emptyText }: NamedSettingView,
+  records: readonly NamedSettingRecord[],
+  now: number,
+): string {
+  if (records.length === 0 && emptyText !== undefined) return `${emptyText}\n`
+  const headers = columns.map(({ header }) => header)
+  const rows = records.map((record) => columns.map(({ cell }) => cell(record, now)))
+  return formatTable(headers, rows)
+}

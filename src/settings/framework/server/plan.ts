@@ -1,0 +1,131 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ConfigError } from '../../../config/yaml-validation.ts'
+import type { ConfigurationEdit, FunctionCall } from '../../../contracts/protocol/configuration-edit.ts'
+import { formatHoldNotice } from '../../devices/held-device.ts'
+import { devicesSection, listHeldDevices } from '../../devices/section.ts'
+import type { ApplyRequest, ApplyResult, ObjectChange } from '../configuration.ts'
+import { listObjectChanges } from './differences.ts'
+import { listSecretFields, SECTIONS } from './document.ts'
+import { ConfigurationReader } from './file-reader.ts'
+import {
+  type Configuration,
+  InvalidObjectError,
+  type Objects,
+  type PlanContext,
+  type PlanInputs,
+  type Section,
+} from './section.ts'
+import { listGuards } from './stored-configuration.ts'
+
+export interface ConfigurationPlan {
+  readonly result: ApplyResult
+  readonly edit: ConfigurationEdit
+}
+
+/** Finds what a request changes, and the edit that does it. Throws ConfigError if anything is invalid. */
+export async function planConfiguration(
+  request: ApplyRequest,
+  inputs: PlanInputs,
+): Promise<ConfigurationPlan> {
+  const reader = await ConfigurationReader.open(request)
+  const before = new Map(SECTIONS.map((section) => [section, section.read(inputs.stored)]))
+  const after = new Map(before)
+  const changes = new Map<Section, ObjectChange[]>()
+  const context: PlanContext = {
+    ...inputs,
+    before: before.get.bind(before) as Configuration,
+    after: after.get.bind(after) as Configuration,
+    listChanged: (section) => changes.get(section)?.map(({ name }) => name) ?? [],
+    isListed: (section, name) => reader.isListed(section, name),
+    hasSecrets: (section, name) => reader.hasSecrets(section, name),
+  }
+  for (const section of SECTIONS) {
+    const stored = context.before(section)
+    const listed = await reader.read(section, context)
+    if (!listed) continue
+    const objects = request.prune ? listed : mergeObjects(section, stored, listed)
+    const { name = '' } = request
+    if (request.do === 'add' && stored.has(name)) reader.report(section, name, 'this name is taken')
+    if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
+    section.complete?.(objects, stored)
+    const { maxObjects = Infinity, builtInCount = 0 } = section
+    if (objects.size > Math.max(stored.size, maxObjects + builtInCount))
+      reader.report(
+        section,
+        '',
+        `there can be at most ${maxObjects}${builtInCount ? ', besides the default ones' : ''}`,
+      )
+    after.set(section, objects)
+    changes.set(section, listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section)))
+  }
+  reader.requireValid()
+  for (const section of SECTIONS) {
+    for (const [name, problem] of section.listProblems?.(context) ?? []) reader.report(section, name, problem)
+    for (const name of listRedirected(section, context))
+      reader.report(section, name, 'its address, proxy or protocol changes, so give all of its secrets again')
+  }
+  reader.requireValid()
+  const changed = SECTIONS.filter((section) => context.listChanged(section).length > 0)
+  const kept = [...reader.keptReferences].join(', ')
+  const held = listHeldDevices(context)
+  const warnings = [
+    ...reader.warnings,
+    ...changed.flatMap((section) => section.listWarnings?.(context) ?? []),
+    ...(kept && request.text !== undefined
+      ? [`The stored secrets stay where these are not set: ${kept}.`]
+      : []),
+    ...held.map(formatHoldNotice),
+  ]
+  const calls = await listCalls(changed, context)
+  const newDevices = changes
+    .get(devicesSection)
+    ?.flatMap(({ action, name }) => (action === 'add' ? name : []))
+  const { dryRun = false } = request
+  return {
+    result: { dryRun, changes: [...changes.values()].flat(), sources: reader.listSources(), held, warnings },
+    edit: {
+      guards: listGuards(inputs.stored),
+      newDevices: (!dryRun && newDevices) || [],
+      calls: dryRun ? [] : calls,
+    },
+  }
+}
+
+/**
+ * In an ordered section, the listed objects that exist take each other's places. A new one goes before the
+ * next listed one, or else before `default`.
+ */
+function mergeObjects({ isOrdered }: Section, stored: Objects, listed: Objects): Map<string, unknown> {
+  const merged = new Map([...stored, ...listed])
+  if (!isOrdered) return merged
+  const existing = [...listed.keys()].filter((name) => stored.has(name))
+  const order = [...stored.keys()].map((name) => (listed.has(name) ? existing.shift()! : name))
+  const isDefaultLast = order.at(-1) === 'default' && !listed.has('default')
+  let position = order.length - (isDefaultLast ? 1 : 0)
+  for (const name of [...listed.keys()].reverse()) {
+    if (stored.has(name)) position = order.indexOf(name)
+    else order.splice(position, 0, name)
+  }
+  return new Map(order.map((name) => [name, merged.get(name)]))
+}
+
+/** Lists the objects that would send a stored secret to a new place. */
+function listRedirected(section: Section, { before, after, hasSecrets }: PlanContext): string[] {
+  const { getDestination } = section
+  if (!getDestination) return []
+  return [...after(section)].flatMap(([name, value]) => {
+    if (hasSecrets(section, name) || listSecretFields(section, value).length === 0) return []
+    const previous = getDestination(before(section).get(name), before)
+    return isDeepStrictEqual(previous, getDestination(value, after)) ? [] : name
+  })
+}
+
+async function listCalls(changed: readonly Section[], context: PlanContext): Promise<FunctionCall[]> {
+  try {
+    const writers = [...new Set(changed.map(({ write }) => write))]
+    return (await Promise.all(writers.map(async (write) => write(context)))).flat()
+  } catch (error) {
+    if (!(error instanceof InvalidObjectError)) throw error
+    throw new ConfigError([{ path: 'the configuration', message: error.message }], { cause: error })
+  }
+}

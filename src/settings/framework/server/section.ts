@@ -1,0 +1,89 @@
+import type { z } from 'zod'
+import type { FunctionCall } from '../../../contracts/protocol/configuration-edit.ts'
+import type { StoredConfiguration } from './stored-configuration.ts'
+
+/** The objects of one section by name, as a file has them, but with their secrets. */
+export type Objects<T = unknown> = ReadonlyMap<string, T>
+export type Fields = Readonly<Record<string, unknown>>
+export type Configuration = <T>(section: Section<T>) => Objects<T>
+
+/** What cts-auth knows about a request and its cluster. */
+export interface PlanInputs {
+  readonly stored: StoredConfiguration
+  readonly agentHosts: readonly string[]
+  readonly by: string
+  readonly now: number
+  /** False for an API token. */
+  readonly isAdministrator: boolean
+}
+
+export interface PlanContext extends PlanInputs {
+  readonly before: Configuration
+  readonly after: Configuration
+  /** Lists the objects that are added, changed or deleted. */
+  listChanged(section: Section): string[]
+  isListed(section: Section, name: string): boolean
+  /** True if the request has the object with all of its secrets. */
+  hasSecrets(section: Section, name: string): boolean
+}
+
+/** A mistake in one object, as a lowercase clause. */
+export type Problem = readonly [name: string, problem: string]
+
+/**
+ * Declares one kind of object. Its part of `netq export`, `netq apply`, the JSON Schema, the REST API and
+ * the console's forms derives from this, once document.ts lists it.
+ */
+export interface Section<T = unknown> {
+  readonly key: string
+  readonly noun: string
+  readonly summary: string
+  /** An object for settings with fixed names, a record by name, or an array of entries that have a `name`. */
+  readonly schema: z.ZodObject | z.ZodRecord | z.ZodArray
+  /** It does not count the built-in objects. */
+  readonly maxObjects?: number
+  readonly builtInCount?: number
+  readonly isOrdered?: true
+  read(stored: StoredConfiguration): Objects<T>
+  /** Returns a value that the schema accepts as `read` will return it. Calls `refuse` if it is invalid. */
+  normalize?(value: T, name: string, context: PlanContext): T | Promise<T>
+  /** Names a mistake that the schema would misdescribe. */
+  findMistake?(written: unknown, name: string): string | undefined
+  /** Warns of what a valid object may not mean. */
+  listDoubts?(written: T): [key: string, doubt: string][]
+  /** Restores what cannot be deleted. */
+  complete?(objects: Map<string, T>, before: Objects<T>): void
+  /** @param key empty for a value without fields */
+  isSecret?(key: string, value: T): boolean
+  /** A stored secret is kept only while this stays the same, because it decides who sees it. */
+  getDestination?(value: T, configuration: Configuration): unknown
+  /** Checks the result against the other objects. */
+  listProblems?(context: PlanContext): Problem[]
+  listWarnings?(context: PlanContext): string[]
+  /** Sections that are stored together share this function, which then runs once. */
+  write(context: PlanContext): FunctionCall[] | Promise<FunctionCall[]>
+}
+
+export class InvalidObjectError extends Error {}
+
+export function refuse(problem: string): never {
+  throw new InvalidObjectError(problem)
+}
+
+export const parseRecords = <T>(hash: Readonly<Record<string, string>>): Map<string, T> =>
+  new Map(Object.entries(hash).map(([name, text]) => [name, JSON.parse(text) as T]))
+
+export const mapObjects = <A, B>(objects: Objects<A>, convert: (value: A) => B): Map<string, B> =>
+  new Map(objects.entries().map(([name, value]) => [name, convert(value)]))
+
+export const omitEmpty = <T extends object>(fields: T): T =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && value !== null)) as T
+
+/** Stores a record, or deletes it. */
+export const toRecordCall = (hash: string, name: string, record: object | undefined): FunctionCall => [
+  'netq_token',
+  hash,
+  'set',
+  name,
+  record ? JSON.stringify(record) : '',
+]

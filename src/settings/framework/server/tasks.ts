@@ -1,0 +1,18 @@
+import type { ApplyRequest } from '../configuration.ts'
+import { buildJsonSchema, exportDocument, formatDocument } from './document.ts'
+import { planConfiguration } from './plan.ts'
+import type { PlanInputs } from './section.ts'
+import type { StoredConfiguration } from './stored-configuration.ts'
+
+export type ConfigurationTask =
+  | { readonly request: ApplyRequest; readonly inputs: PlanInputs }
+  | { readonly stored: StoredConfiguration; readonly format: 'yaml' | 'json' | 'schema' }
+
+/** Runs in a worker thread, because a large file takes seconds, and cts-auth must not stall. */
+export async function runConfigurationTask(_path: string, text: string): Promise<object> {
+  const task = JSON.parse(text) as ConfigurationTask
+  if ('request' in task) return planConfiguration(task.request, task.inputs)
+  if (task.format === 'schema') return buildJsonSchema()
+  const document = exportDocument(task.stored)
+  return task.format === 'json' ? document : { text: await formatDocument(document) }
+}

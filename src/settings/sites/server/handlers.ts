@@ -1,0 +1,143 @@
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { findServerListProblem } from '../../../config/server-list-validation.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
+import {
+  openLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../../../server/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { readNamedRecords } from '../../../store/settings/read.ts'
+import { API_TOKEN_PATTERN } from '../../../text/net/api-token.ts'
+import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
+import { normalizeServerAddress } from '../../../text/net/ip.ts'
+import { buildReplaceEdit } from '../../framework/registry.ts'
+import {
+  addNamedRecord,
+  buildNamedRecord,
+  type NamedSettingRoute,
+  registerShowAndDeleteRoutes,
+  type SettingsDeps,
+} from '../../framework/server/named-settings.ts'
+import { type Site, type SiteAccess, siteSetting } from '../schema.ts'
+import { ALL_SITES, LOCAL_SITE, SITE_NAME_PATTERN } from '../site-query.ts'
+import { createSiteError, pinServers, requireAcceptedToken } from './verification.ts'
+
+const listSchema = z.array(z.string().max(200)).max(10).optional()
+const requestSchema = z.object({
+  local: z.boolean().optional(),
+  addresses: listSchema,
+  fingerprint: listSchema,
+  token: z.string().optional(),
+})
+type SiteRequest = z.infer<typeof requestSchema>
+
+/** Registers the routes of `netq config ts add|set|show|del site`. */
+export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  registerShowAndDeleteRoutes(server, deps, siteSetting)
+  const prepare = async (request: Parameters<typeof buildNamedRecord>[1]) => {
+    const base = buildNamedRecord(deps, request)
+    if (!SITE_NAME_PATTERN.test(base.name) || [ALL_SITES, LOCAL_SITE].includes(base.name))
+      throw createSiteError(
+        'Its name must be 1 to 32 letters, digits, dots, dashes or underscores, other than all and local',
+      )
+    const body = validateRequest(requestSchema, request.body, 'invalid site')
+    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
+    const sites = await readNamedRecords(await openLocalStore(deps), siteSetting)
+    return { base, body, sites, previous: sites.find(({ name }) => name === base.name) }
+  }
+  server.post<NamedSettingRoute>('/v1/sites/add', async (request, reply) => {
+    const { base, body, sites, previous } = await prepare(request)
+    const { name } = base
+    if (previous) throw new ApiError(apiErrors.create('site-taken', { name }))
+    if (body.local) {
+      const named = sites.find(({ access }) => !access)?.name
+      if (named) throw createSiteError(`This cluster is named ${named}. To rename it, delete that site first`)
+      await addNamedRecord(deps, siteSetting, base)
+      return replyWithCommandResults(reply, request.body, commandResults.create('site-named', { name }))
+    }
+    const access = await verifyAccess(deps, body, sites, undefined)
+    await addNamedRecord<Site>(deps, siteSetting, { ...base, access })
+    return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, undefined))
+  })
+  server.post<NamedSettingRoute>('/v1/sites/set', async (request, reply) => {
+    const { base, body, sites, previous } = await prepare(request)
+    const { name } = base
+    if (!previous) throw new ApiError(apiErrors.create('no-site', { name }))
+    if (!previous.access) throw createSiteError(`${name} is this cluster, which needs no servers or token`)
+    const others = sites.filter((site) => site !== previous)
+    const access = await verifyAccess(deps, body, others, previous.access)
+    const edit = buildReplaceEdit<Site>(siteSetting, { ...base, access }, previous)
+    if ((await writeSetting(deps, 'named', edit)).outcome !== 'OK')
+      throw createSiteError('Another command has changed it meanwhile. Try again')
+    return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, previous.access))
+  })
+}
+
+/**
+ * The request must bring a token, so that the stored one can never be sent to a server that was added later.
+ */
+async function verifyAccess(
+  deps: SettingsDeps,
+  request: SiteRequest,
+  others: readonly Site[],
+  previous: SiteAccess | undefined,
+): Promise<SiteAccess> {
+  const { addresses = previous?.servers.map(({ address }) => address) ?? [], token = '' } = request
+  // The problems do not quote a word that may be the token.
+  if (addresses.some((address) => address.includes('netq_')))
+    throw createSiteError('Give the token on standard input, not on the command line')
+  if (addresses.length !== 1 && addresses.length !== 3)
+    throw createSiteError('Give the address of its only server, or all three, separated by commas')
+  const problem = findServerListProblem(addresses, 'agent')
+  if (problem) throw createSiteError(problem)
+  const prefixes = request.fingerprint?.map(parseFingerprintPrefix)
+  if (prefixes?.includes(undefined))
+    throw createSiteError(
+      'Give at least the first 8 bytes of each fingerprint, such as 0A:1B:2C:3D:4E:5F:60:71',
+    )
+  if (!API_TOKEN_PATTERN.test(token))
+    throw createSiteError(
+      'It needs an API token, at the prompt or on standard input. To create one, run at that site: netq config ts add api-token <name> scope show,check,history',
+    )
+  const { servers, reachable } = await pinServers(
+    addresses.map(normalizeServerAddress),
+    prefixes as string[] | undefined,
+    previous?.servers ?? [],
+  )
+  // A cluster that is listed twice would be counted twice.
+  const ownPins = (await pollCluster(deps)).reports.map(({ fingerprint }) => fingerprint)
+  for (const { address, fingerprint } of servers) {
+    if (ownPins.includes(fingerprint))
+      throw createSiteError(
+        `${address} belongs to this cluster. To name it, run: netq config ts add site <name> local`,
+      )
+    const owner = others.find(({ access }) => access?.servers.some((one) => one.fingerprint === fingerprint))
+    if (owner) throw createSiteError(`${address} belongs to site ${owner.name}`)
+  }
+  await requireAcceptedToken(reachable, token, previous?.servers ?? [])
+  return { servers, token }
+}
+
+function describeSaved(
+  name: string,
+  access: SiteAccess,
+  request: SiteRequest,
+  previous: SiteAccess | undefined,
+) {
+  const isPinned = (fingerprint: string) => previous?.servers.some((one) => one.fingerprint === fingerprint)
+  const unverified = request.fingerprint
+    ? []
+    : access.servers.filter(({ fingerprint }) => !isPinned(fingerprint))
+  return [
+    ...unverified.map(({ address, fingerprint }) =>
+      commandResults.create('site-server-pinned', { server: address, fingerprint }),
+    ),
+    commandResults.create('site-saved', { name }),
+  ]
+}

@@ -1,0 +1,71 @@
+import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { type ClusterPollResult, pollCluster } from '../../server/api/core/cluster-poll.ts'
+import {
+  type LocalStoreDeps,
+  openLocalStore,
+  type SettingView,
+} from '../../server/api/core/forward-to-master.ts'
+import { listOlderServers } from '../../server/api/core/require-protocol.ts'
+import { truncateHostList } from '../../server/api/settings/decommission.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { listUnreachableMembers } from '../read-access/section.ts'
+import { REVOKED_OWNER } from './schema.ts'
+
+/** Lists the hosts whose agent has stored no login: it is of an older release, or has no secret or no TLS. */
+export async function listHostsWithoutLogin(store: StoreHandle): Promise<string[]> {
+  const { redis, keys } = store
+  const [hosts, owners, logins] = await Promise.all([
+    redis.smembers(keys.hosts),
+    redis.hgetall(keys.owners),
+    readLogins(store),
+  ])
+  const needsLogin = (host: string) => owners[host] !== POLLED_OWNER && owners[host] !== REVOKED_OWNER
+  return hosts.filter((host) => needsLogin(host) && !logins.has(host)).sort(naturalCompare)
+}
+
+/** Lists the servers that are not known to enforce the setting. */
+export const listServersWithoutLogins = (poll: ClusterPollResult): string[] => [
+  ...listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins),
+  ...listUnreachableMembers(poll),
+]
+
+/** Lists the servers that do not report that their Redis refuses anonymous clients. */
+export const listUnconfirmedServers = ({ reports }: ClusterPollResult): string[] =>
+  reports.filter(({ redis }) => redis?.storeAccess !== 'enrolled' || redis.isStillOpen).map(({ ip }) => ip)
+
+/** Throws ApiError if requiring logins would cut off an agent, or a server might not enforce it. */
+export async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
+  const servers = listServersWithoutLogins(await pollCluster(deps))
+  if (servers.length > 0) throw new ApiError(apiErrors.create('store-access-unverified', { servers }))
+  const store = await openLocalStore(deps)
+  if ((await readStoreAccess(store)) === 'enrolled') return
+  const hosts = await listHostsWithoutLogin(store)
+  if (hosts.length > 0) throw new ApiError(apiErrors.create('agents-without-login', truncateHostList(hosts)))
+}
+
+const DESCRIPTIONS = {
+  open: 'Store access is open: any client that knows the key prefix can read and change telemetry in Redis.',
+  enrolled: 'Store access is enrolled: only agents that log in can write to Redis, each for its own host.',
+  unknown: "Store access is unknown: this server's Redis has no data yet.",
+}
+
+/** Builds the output of `netq config ts show store-access`. */
+export async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
+  const store = await openLocalStore(deps)
+  const [mode, hosts] = await Promise.all([readStoreAccess(store), listHostsWithoutLogin(store)])
+  const poll = mode === 'enrolled' ? await pollCluster(deps) : undefined
+  const unconfirmed = poll ? [...listUnconfirmedServers(poll), ...listUnreachableMembers(poll)] : []
+  const warning =
+    unconfirmed.length > 0
+      ? `NOT CONFIRMED on ${unconfirmed.join(', ')}. To check the servers: netq config ts show server\n`
+      : ''
+  const list = hosts.length > 0 ? `Hosts without a login: ${hosts.join(', ')}\n` : ''
+  return {
+    json: () => ({ storeAccess: mode ?? null, hostsWithoutLogin: hosts, unconfirmedServers: unconfirmed }),
+    text: () => `${DESCRIPTIONS[mode ?? 'unknown']}\n${warning}${list}`,
+  }
+}

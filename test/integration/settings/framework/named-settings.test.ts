@@ -1,0 +1,155 @@
+import { fastify } from 'fastify'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { errorToProblem } from '../../../../src/contracts/messages/error-http.ts'
+import { SETTING_WRITE_RPCS } from '../../../../src/contracts/protocol/setting-writes.ts'
+import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../src/server/auth/authorize.ts'
+import { NAMED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
+import {
+  listSettingNames,
+  registerNamedSettingRoutes,
+  type SettingsDeps,
+} from '../../../../src/settings/framework/server/named-settings.ts'
+import { applySettingEdit } from '../../../../src/store/settings/write.ts'
+import { startStore } from '../../../support/redis.ts'
+
+const NOW_MS = 1_800_000_000_000
+const RECIPIENT = 'age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3'
+const REPLICA = '10.0.0.5'
+const MASTER = '10.0.0.6'
+
+let store: Awaited<ReturnType<typeof startStore>>
+let deps: SettingsDeps
+const api = fastify()
+/** The bodies that the replica has sent to the master. */
+const forwarded: unknown[] = []
+
+beforeAll(async () => {
+  store = await startStore()
+  vi.useFakeTimers({ toFake: ['Date'], now: NOW_MS })
+  deps = {
+    self: REPLICA,
+    resolveUser: () => 'alice',
+    view: async () => ({ self: REPLICA, formed: true, servers: [{ server: MASTER, role: 'master' }] }),
+    controller: { secrets: store.secrets, report: async () => ({}), pollPeers: async () => new Map() },
+    local: { redis: async () => store.admin },
+    peers: {
+      writeSetting(_ip: string, kind: 'named', edit: unknown) {
+        forwarded.push(edit)
+        return applySettingEdit(store.admin, 1, kind, SETTING_WRITE_RPCS[kind].request.parse(edit))
+      },
+    },
+  } as unknown as SettingsDeps
+  api.setErrorHandler(async (error, _request, reply) => reply.send(errorToProblem(error)))
+  registerNamedSettingRoutes(api, deps)
+})
+afterAll(async () => {
+  vi.useRealTimers()
+  await api.close()
+  await store.stop()
+})
+
+const post = (url: string, payload: object) => api.inject({ method: 'POST', url, payload })
+const base = { name: 'first', created: NOW_MS, by: `alice on ${REPLICA}` }
+
+/** The peer messages and stored records of release 4e69027, which must not change. */
+const cases = [
+  {
+    key: 'tokens',
+    body: {},
+    // `lastUse` is an addition, which a master of that release drops.
+    add: { do: 'add', digest: expect.stringMatching(/^[0-9a-f]{64}$/), token: { ...base, lastUse: null } },
+    del: 'del',
+    codes: ['token-taken', 'no-token'],
+    addedColumns: [' +Scope +Expires +Last Used', ' +show,check,trace,history,sql,metrics +never +never'],
+  },
+  {
+    key: 'recipients',
+    body: { recipient: RECIPIENT },
+    add: { do: 'add-backup-recipient', recipient: { ...base, recipient: RECIPIENT } },
+    del: 'del-backup-recipient',
+    codes: ['backup-recipient-taken', 'no-backup-recipient'],
+  },
+  {
+    key: 'moments',
+    body: { time: 5 },
+    add: { do: 'add-moment', moment: { ...base, time: 5 } },
+    del: 'del-moment',
+    codes: ['moment-taken', 'no-moment'],
+  },
+  {
+    key: 'suppressions',
+    body: { check: 'bgp', about: 'swp3*', forMs: 1e12 },
+    add: {
+      do: 'add-suppression',
+      suppression: { ...base, check: 'bgp', about: 'swp3*', until: NOW_MS + 1e12 },
+    },
+    del: 'del-suppression',
+    codes: ['suppression-taken', 'no-suppression'],
+  },
+  {
+    key: 'validations',
+    body: { check: 'bgp', every: 60_000 },
+    add: { do: 'add-validation', validation: { ...base, check: 'bgp', every: 60_000, args: {} } },
+    del: 'del-validation',
+    codes: ['validation-taken', 'no-validation'],
+  },
+]
+
+test('every named setting has a case here', () => {
+  expect(cases.map(({ key }) => key)).toEqual(NAMED_SETTINGS.map(({ key }) => key))
+})
+
+test.each(cases)(
+  '$key are added, listed and deleted through the master, in the released formats',
+  async ({ key, body, add, del, codes: [taken, unknown], addedColumns: [heads, cells] = ['', ''] }) => {
+    const request = { name: 'first', ...body }
+    await post(`/v1/${key}/add`, request)
+    expect(forwarded.at(-1)).toEqual(add)
+    const hash = `${store.secrets.prefix}c:${key}`
+    const { digest = 'first' } = forwarded.at(-1) as { digest?: string }
+    expect(await store.admin.hgetall(hash)).toEqual({ [digest]: JSON.stringify(Object.values(add).at(-1)) })
+    expect((await post(`/v1/${key}/add`, request)).json().code).toBe(taken)
+
+    expect((await post(`/v1/${key}/show`, { json: true })).json()[key][0]).toMatchObject({
+      name: 'first',
+      by: base.by,
+    })
+    expect((await post(`/v1/${key}/show`, {})).body).toMatch(
+      new RegExp(`^Name .* By${heads}\n.*\nfirst .* alice on 10\\.0\\.0\\.5${cells}\n`),
+    )
+    expect((await listSettingNames(deps))[key]).toEqual(['first'])
+
+    await post(`/v1/${key}/delete`, request)
+    expect(forwarded.at(-1)).toEqual({ do: del, name: 'first' })
+    expect(await store.admin.exists(hash)).toBe(0)
+    expect((await post(`/v1/${key}/delete`, request)).json().code).toBe(unknown)
+    expect(Object.keys(AUDIT_LOG_NAME_BY_ROUTE)).toEqual(
+      expect.arrayContaining([`/v1/${key}/add`, `/v1/${key}/delete`]),
+    )
+  },
+)
+
+test.each(cases)('$key are limited to the number that the error message states', async ({ key, body }) => {
+  const { maxRecords, codes } = NAMED_SETTINGS.find((setting) => setting.key === key)!
+  for (let i = 0; i < maxRecords; i++) await post(`/v1/${key}/add`, { name: `record-${i}`, ...body })
+  const problem = (await post(`/v1/${key}/add`, { name: 'extra', ...body })).json()
+  expect(problem).toMatchObject({ code: codes.full, detail: expect.stringContaining(String(maxRecords)) })
+  expect(await store.admin.hlen(`${store.secrets.prefix}c:${key}`)).toBe(maxRecords)
+})
+
+test.each([
+  ['tokens', {}, 'token-missing'],
+  ['tokens', { name: 'a/b' }, 'bad-token-name'],
+  ['moments', { name: '2h' }, 'bad-moment-name'],
+  ['moments', { name: 'later', time: NOW_MS + 1 }, 'bad-moment'],
+  ['suppressions', { name: 'a', check: 'cows' }, 'no-check'],
+  ['suppressions', { name: 'a', check: 'bgp', hostname: 7 }, 'bad-suppression'],
+  ['suppressions', { name: 'a', check: 'bgp', about: '/(/' }, 'bad-argument'],
+  ['validations', { name: 'a', check: 'bgp', every: 1000 }, 'often-validation'],
+  ['validations', { name: 'a', check: 'bgp', every: 60_000, args: { color: 'red' } }, 'bad-validation'],
+  ['validations', { name: 'a', check: 'bgp', every: 60_000, args: null }, 'bad-validation'],
+])('adding to %s with %j fails with %s, and nothing is forwarded', async (key, body, code) => {
+  const before = forwarded.length
+  expect((await post(`/v1/${key}/add`, body)).json().code).toBe(code)
+  expect(forwarded).toHaveLength(before)
+})
