@@ -1,24 +1,9 @@
 import { checkSpecs, toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../contracts/queries/specs.ts'
-import { apiTokenCommands } from '../../settings/api-tokens/commands.ts'
-import { auditSyslogCommands } from '../../settings/audit-syslog/commands.ts'
-import { backupRecipientCommands } from '../../settings/backup-recipients/commands.ts'
-import { blueprintCommands } from '../../settings/blueprint/commands.ts'
-import { customCheckCommands } from '../../settings/custom-checks/commands.ts'
-import { deviceCommands, PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
-import { enrollmentCommands } from '../../settings/enrollment/commands.ts'
+import { PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
 import { toScalarSettingCommands } from '../../settings/framework/cli/scalar-commands.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
-import { intentCommands } from '../../settings/intent/commands.ts'
-import { labelCommands } from '../../settings/labels/commands.ts'
-import { limitCommands } from '../../settings/limits/commands.ts'
-import { notifierCommands } from '../../settings/notifier/commands.ts'
-import { siteCommands } from '../../settings/sites/commands.ts'
-import { snapshotCommands } from '../../settings/snapshots/commands.ts'
-import { ssoCommands } from '../../settings/sso/commands.ts'
-import { suppressionCommands } from '../../settings/suppressions/commands.ts'
-import { thresholdCommands } from '../../settings/thresholds/commands.ts'
-import { validationCommands } from '../../settings/validations/commands.ts'
+import { settingCommands } from '../../settings/generated/commands.ts'
 import { TRACE_CHECK } from '../../settings/validations/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
@@ -68,29 +53,13 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
   ...[
     clusterCommands,
-    enrollmentCommands,
-    limitCommands,
-    apiTokenCommands,
-    snapshotCommands,
-    suppressionCommands,
-    validationCommands,
-    blueprintCommands,
-    intentCommands,
-    customCheckCommands,
     configurationCommands,
-    siteCommands,
-    labelCommands,
-    thresholdCommands,
-    deviceCommands,
-    certificateCommands,
-    backupRecipientCommands,
-    notifierCommands,
-    silenceCommands,
+    ...settingCommands,
     ...SCALAR_SETTINGS.map(toScalarSettingCommands),
+    certificateCommands,
+    silenceCommands,
     alertCommands,
     baselineCommands,
-    auditSyslogCommands,
-    ssoCommands,
   ].flatMap(toAdminCommands),
   ...changeGateCommands,
   statusCommand,

@@ -61,6 +61,14 @@ export function fixedMessage(text: string): Template<Record<never, never>> {
 export const serverMessage = (format: (facts: { server: string }) => string) =>
   defineMessage({ server: safeNameSchema }, format)
 
+type ErrorTemplates<K extends Templates> = { readonly [C in keyof K]: K[C] & { readonly status: number } }
+
+/** Gives errors the HTTP status with which they are sent. */
+export function withHttpStatus<K extends Templates>(status: number, templates: K): ErrorTemplates<K> {
+  const entries = Object.entries(templates).map(([code, template]) => [code, { ...template, status }])
+  return Object.fromEntries(entries) as ErrorTemplates<K>
+}
+
 export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
   // Building the schemas of all catalogs takes a sixth of a daemon's load time, and few are ever used.
   const schema = z.lazy(() => {

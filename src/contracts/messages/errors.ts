@@ -1,4 +1,4 @@
-import { toLimitCliName } from '../../settings/limits/schema.ts'
+import { settingErrors } from '../../settings/generated/messages.ts'
 import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
 import {
@@ -9,34 +9,11 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, withHttpStatus } from './catalog.ts'
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
 
-const NAME_RULE =
-  'must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit'
-
-/** Defines an error whose code covers several causes. `problem` names any but the usual one. */
-const defineInvalidSetting = (subject: string, usualCause: string) =>
-  defineMessage(
-    { problem: safeTextSchema.optional() },
-    (f) => `${f.problem ? `Invalid ${subject}. ${f.problem}` : usualCause}. Nothing was changed.`,
-  )
-
-const listHint = (plural: string, keyword: string) =>
-  `Nothing was changed. To list the ${plural}: netq config ts show ${keyword}`
-const unknownSetting = (noun: string, plural: string, keyword: string) =>
-  defineMessage({ name: safeTextSchema }, (f) => `Unknown ${noun} ${f.name}. ${listHint(plural, keyword)}`)
-const duplicateSetting = (noun: string, plural: string, keyword: string) =>
-  defineMessage(
-    { name: safeTextSchema },
-    (f) => `${noun} ${f.name} already exists. ${listHint(plural, keyword)}`,
-  )
-const tooManySettings = (plural: string, keyword: string) =>
-  fixedMessage(
-    `The limit of 100 ${plural} has been reached. Nothing was changed. To delete one: netq config ts del ${keyword} <name>`,
-  )
 /** The message for an action that needs a master when there is none. */
 export const noMasterMessage = (action: string) =>
   fixedMessage(
@@ -63,56 +40,11 @@ const badRequest = {
     { problem: safeTextSchema },
     (f) => `Cannot install the certificate: ${f.problem}. Nothing was changed.`,
   ),
-  'bad-backup-recipient': defineInvalidSetting(
-    'backup recipient',
-    'Invalid public key: expected age1 and 58 more characters, as printed by age-keygen -y. Check it for typing errors',
-  ),
-  'private-key-given': fixedMessage(
-    'That is a private key. Nothing was changed. Give its public key instead, which age-keygen -y <file> prints. The private key may now be in your shell history, so consider creating a new one.',
-  ),
   'bad-identity': defineMessage(
     { problem: safeTextSchema },
     (f) => `Cannot use the identity file: ${f.problem}. Nothing was changed.`,
   ),
-  'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
-  'bad-audit-syslog': defineMessage(
-    { problem: safeTextSchema },
-    (f) => `Invalid syslog server: ${f.problem}. Nothing was changed.`,
-  ),
-  'bad-sso': defineMessage(
-    { problem: safeTextSchema },
-    (f) => `Cannot set up single sign-on: ${f.problem}. Nothing was changed.`,
-  ),
-  'bad-credential': defineInvalidSetting('credential', `A credential name ${NAME_RULE}`),
-  'bad-device': defineMessage(
-    { problems: textListSchema },
-    (f) => `Cannot add the device: ${f.problems.join('; ')}. Nothing was changed.`,
-  ),
-  'bad-device-fingerprint': defineMessage(
-    { problem: safeTextSchema },
-    (f) => `Cannot accept the fingerprint: ${f.problem}. Nothing was changed.`,
-  ),
-  'device-not-held': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `The device ${f.name} is not held. Nothing was changed. To trust its new certificate or host key: netq accept device ${f.name} <fingerprint>`,
-  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
-  'bad-agent-fingerprint': defineMessage(
-    { fingerprint: safeTextSchema },
-    (f) =>
-      `Invalid agent fingerprint ${f.fingerprint}: expected a value such as 3F0A-915C-D277-08EE. Nothing was changed. To see an agent's fingerprint, run on its node: netq config show server`,
-  ),
-  'fingerprint-of-several': defineMessage(
-    { hostname: safeTextSchema },
-    (f) =>
-      `A fingerprint identifies a single agent, so it cannot be used with the pattern ${f.hostname}. Nothing was changed.`,
-  ),
-  'bad-choice': fixedMessage('The enrollment mode must be open, token or approve. Nothing was changed.'),
-  'bad-clear-text': fixedMessage('The clear-text setting must be allowed or refused. Nothing was changed.'),
-  'bad-alert-notifications': fixedMessage(
-    'Alert notifications can be added or deleted. Nothing was changed.',
-  ),
   'bad-alert-id': fixedMessage(
     'An alert ID is a number, as listed by netq show alerts. Nothing was changed.',
   ),
@@ -123,7 +55,6 @@ const badRequest = {
   'bad-loss-id': fixedMessage(
     'A loss ID has 6 hexadecimal digits, as listed by netq check reachability. Nothing was changed.',
   ),
-  'bad-probes': fixedMessage('The probes setting must be on or off. Nothing was changed.'),
   'bad-setting': defineMessage(
     { setting: safeTextSchema, known: textListSchema },
     (f) => `The ${f.setting} setting must be one of: ${f.known.join(', ')}. Nothing was changed.`,
@@ -132,78 +63,13 @@ const badRequest = {
   'not-listed': fixedMessage(
     'The console can only restore backups listed by `netq config ts show backups`. Nothing was changed.',
   ),
-  'no-severity': defineMessage(
-    { severity: safeTextSchema, known: textListSchema },
-    (f) => `Unknown severity ${f.severity}. Valid severities: ${f.known.join(', ')}`,
-  ),
-  'no-type': defineMessage(
-    { type: safeTextSchema, known: textListSchema },
-    (f) => `Unknown event type ${f.type}. Valid types: ${f.known.join(', ')}`,
-  ),
   'silence-past': fixedMessage('The silence end time must be in the future. Nothing was changed'),
   'bad-silence': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}. Nothing was changed.`),
   'bad-change': defineMessage({ problem: safeTextSchema }, (f) => `Nothing was changed. ${f.problem}`),
-  'rule-never-matches': defineMessage(
-    { problem: safeTextSchema },
-    (f) => `Nothing was changed: ${f.problem}`,
-  ),
   'silence-long': fixedMessage(
     'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
   'token-missing': fixedMessage('No name was given. Nothing was changed.'),
-  'bad-token-name': fixedMessage(`A token name ${NAME_RULE}. Nothing was changed.`),
-  'bad-token-scope': defineMessage(
-    { known: textListSchema },
-    (f) => `A token's scope must be a comma-separated list of ${f.known.join(', ')}. Nothing was changed.`,
-  ),
-  'history-scope-alone': fixedMessage(
-    'The scope history extends show, check and trace to earlier times, so add one of them: scope show,history. Nothing was changed.',
-  ),
-  'bad-token-expiry': fixedMessage(
-    'A token must expire after a positive duration of at most 10 years, such as 90d. Nothing was changed.',
-  ),
-  'bad-suppression': defineInvalidSetting('suppression', `A suppression name ${NAME_RULE}`),
-  'bad-validation': defineInvalidSetting('validation', `A validation name ${NAME_RULE}`),
-  'bad-tca': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}. Nothing was changed.`),
-  'no-tca-event': defineMessage(
-    { eventId: safeTextSchema, similar: textListSchema },
-    (f) => `Unknown event ID ${f.eventId}. Nothing was changed. Valid IDs include: ${f.similar.join(', ')}`,
-  ),
-  'unsupported-tca-event': defineMessage(
-    { eventId: safeTextSchema, reason: safeTextSchema },
-    (f) => `${f.eventId} is not supported: ${f.reason}. Nothing was changed.`,
-  ),
-  'no-tca-channel': defineMessage(
-    { name: safeTextSchema, known: textListSchema },
-    (f) =>
-      `Unknown channel ${f.name}. Nothing was changed. ${f.known.length > 0 ? `Valid channels: ${f.known.join(', ')}` : 'To add one: netq config ts add notifier integration'}`,
-  ),
-  'incomplete-trace': fixedMessage(
-    'A scheduled trace needs a destination and a source. Nothing was changed. For the syntax, run: netq help add trace',
-  ),
-  'often-validation': defineInvalidSetting('interval', 'The validation interval must be at least one minute'),
-  'bad-site': defineMessage(
-    { problem: safeTextSchema },
-    (f) => `Cannot save the site. ${f.problem}. Nothing was changed.`,
-  ),
-  'unknown-site': defineMessage(
-    { name: safeTextSchema, known: textListSchema },
-    (f) => `Unknown site ${f.name}. Select all, or any of: ${f.known.join(', ')}`,
-  ),
-  'bad-moment-name': fixedMessage(
-    'A snapshot name must be 1 to 64 letters, digits, dots, dashes or underscores, must start with a letter, and cannot be `now`. Nothing was changed.',
-  ),
-  'bad-moment': defineInvalidSetting('snapshot time', 'The snapshot time cannot be in the future'),
-  'no-limit': defineMessage(
-    { known: textListSchema },
-    (f) => `Unknown limit. Nothing was changed. Valid limits: ${f.known.map(toLimitCliName).join(', ')}`,
-  ),
-  'no-limit-of-table': defineMessage(
-    { known: textListSchema },
-    (f) =>
-      `Unknown table, or this limit cannot be set per table. Nothing was changed. Per-table limits: ${f.known.map(toLimitCliName).join(', ')}`,
-  ),
-  'bad-limit': fixedMessage('A limit must be an integer from 1 to 1000000000. Nothing was changed.'),
   mistakes: defineMessage({ mistakes: textListSchema }, (f) => {
     // A file in the wrong format has an error on every line.
     const more = f.mistakes.length > 5 ? `... and ${pluralize(f.mistakes.length - 5, 'more error')}\n` : ''
@@ -375,15 +241,6 @@ const forbidden = {
 }
 
 const notFound = {
-  'no-credential': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `Unknown credential ${f.name}. Nothing was changed. To list the credentials: netq show credentials`,
-  ),
-  'no-device': defineMessage(
-    { name: safeTextSchema },
-    (f) => `Unknown device ${f.name}. Nothing was changed. To list the devices: netq show devices`,
-  ),
   'no-alert': defineMessage(
     { id: safeNameSchema },
     (f) =>
@@ -394,8 +251,6 @@ const notFound = {
     (f) =>
       `No current loss has the ID ${f.id}. Nothing was changed. To list the losses: netq check reachability`,
   ),
-  'no-audit-syslog': fixedMessage('The audit log is not forwarded. Nothing was changed.'),
-  'no-sso': fixedMessage('Single sign-on is not set up. Nothing was changed.'),
   'no-question': defineMessage(
     { method: safeNameSchema, path: safeTextSchema },
     (f) => `Route ${f.method}:${f.path} not found`,
@@ -420,14 +275,6 @@ const notFound = {
     (f) =>
       `${f.file} is neither a backup on this server nor an absolute path. Nothing was changed. To list the backups: netq config ts show backups`,
   ),
-  'no-integration': defineMessage(
-    { name: safeTextSchema, known: textListSchema },
-    (f) => `Unknown integration ${f.name}. Nothing was sent. Configured integrations: ${f.known.join(', ')}`,
-  ),
-  'no-filter': defineMessage(
-    { name: safeTextSchema, known: textListSchema },
-    (f) => `Unknown filter ${f.name}. Nothing was changed. Configured filters: ${f.known.join(', ')}`,
-  ),
   'unknown-change': defineMessage(
     { name: safeTextSchema },
     (f) => `Unknown change ${f.name}. To list the changes: netq change list`,
@@ -437,72 +284,21 @@ const notFound = {
     (f) =>
       `No silence has the name or exactly the pattern ${f.name}. Nothing was changed. To list the silences: netq show silences`,
   ),
-  'nothing-called': defineMessage(
-    { what: safeTextSchema, name: safeTextSchema, known: textListSchema },
-    (f) =>
-      `Unknown ${f.what} ${f.name}. Nothing was changed. ${f.known.length === 0 ? `No ${f.what} is configured` : `Configured: ${f.known.join(', ')}`}`,
-  ),
-  'no-token': unknownSetting('API token', 'tokens', 'api-token'),
-  'no-backup-recipient': unknownSetting('backup recipient', 'recipients', 'backup-recipient'),
-  'no-site': unknownSetting('site', 'sites', 'site'),
-  'no-moment': unknownSetting('snapshot', 'snapshots', 'snapshot'),
   'no-check': defineMessage(
     { check: safeTextSchema, known: textListSchema },
     (f) => `Unknown check ${f.check}. Nothing was changed. Available checks: ${f.known.join(', ')}`,
-  ),
-  'no-tca': defineMessage(
-    { name: safeTextSchema },
-    (f) => `Unknown threshold rule ${f.name}. Nothing was changed. To list the rules: netq show tca`,
-  ),
-  'no-suppression': unknownSetting('suppression', 'suppressions', 'suppression'),
-  'no-validation': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `There is no user-defined validation named ${f.name}. Nothing was changed. To list the validations: netq config ts show validation`,
   ),
   'no-selected-node': defineMessage(
     { selector: safeTextSchema },
     (f) =>
       `No node matches ${f.selector}, so nothing was looked up or checked. To list the labels: netq show labels`,
   ),
-  'no-node-to-label': defineMessage(
-    { pattern: safeTextSchema },
-    (f) =>
-      `No node matches ${f.pattern}. Nothing was changed. To label a node before its agent reports, give its exact name.`,
-  ),
-  'no-label': defineMessage(
-    { key: safeTextSchema, hostnames: safeTextSchema },
-    (f) =>
-      `No label ${f.key} was set on ${f.hostnames} with add label. Nothing was changed. Any other label must be removed at its source, the inventory or the node's netq.yml. To see the sources: netq show labels`,
-  ),
-  'large-blueprint': fixedMessage(
-    'The blueprint exceeds the limit of one million characters. Nothing was changed.',
-  ),
-  'large-intent': fixedMessage(
-    'The intent exceeds the limit of one million characters. Nothing was changed. Replace long lists with labels or prefixes.',
-  ),
-  'no-enrolment-token': unknownSetting('enrollment token', 'tokens', 'enrollment'),
-  'no-agent-to-revoke': defineMessage(
-    { hostname: safeTextSchema },
-    (f) =>
-      `No agent has the hostname ${f.hostname}. Nothing was changed. To list the hosts: netq show agents`,
-  ),
-  'no-log-level': fixedMessage('No log level is set. Nothing was changed'),
-  'no-console-url': fixedMessage('No console URL is set. Nothing was changed'),
-  'no-syslog-server': fixedMessage('No syslog server is set. Nothing was changed'),
   'unknown-question': defineMessage(
     { question: safeTextSchema },
     (f) =>
       `This server does not support the query "${f.question}": the netq client and netqd are different versions`,
   ),
 }
-
-const unverifiedRestriction = (what: string) =>
-  defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Cannot restrict ${what} while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
-  )
 
 /** The request conflicts with the current state. */
 const conflicts = {
@@ -528,18 +324,6 @@ const conflicts = {
     { id: safeNameSchema },
     (f) => `Alert ${f.id} is already resolved. Nothing was changed.`,
   ),
-  'clear-text-needs': defineMessage(
-    { servers: textListSchema },
-    (f) =>
-      `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
-  ),
-  'store-access-unverified': unverifiedRestriction('store access'),
-  'agents-without-login': defineMessage(
-    { hosts: textListSchema, more: numberFactSchema },
-    (f) =>
-      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq config ts revoke agent <hostname>`,
-  ),
-  'read-access-unverified': unverifiedRestriction('read access'),
   'several-new': defineMessage(
     { added: nameListSchema, order: nameListSchema },
     (f) =>
@@ -549,16 +333,6 @@ const conflicts = {
     { server: safeNameSchema },
     (f) =>
       `${f.server} is a new server and cannot be listed first. Nothing was changed. List it second or third, then change the order afterward`,
-  ),
-  'of-another-type': defineMessage(
-    { name: safeTextSchema, type: safeTextSchema },
-    (f) =>
-      `An integration named ${f.name} already exists with type ${f.type}. Nothing was changed. Choose another name`,
-  ),
-  'in-use': defineMessage(
-    { name: safeTextSchema, filters: textListSchema },
-    (f) =>
-      `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq config ts del notifier filter ${f.filters[0]}`,
   ),
   'upgrade-required': defineMessage(
     { servers: nameListSchema },
@@ -570,8 +344,6 @@ const conflicts = {
     (f) =>
       `The master, ${f.server}, runs a release of netq that has no baseline. Nothing was changed. Upgrade it first.`,
   ),
-  'token-taken': duplicateSetting('API token', 'tokens', 'api-token'),
-  'many-tokens': tooManySettings('API tokens', 'api-token'),
   'change-open': defineMessage(
     { name: safeTextSchema },
     (f) =>
@@ -581,49 +353,6 @@ const conflicts = {
     { name: safeTextSchema },
     (f) =>
       `Change ${f.name} did not pass, and a new snapshot would hide why. Nothing was changed. Delete it or, after a repair, run: netq change end ${f.name} again`,
-  ),
-  'moment-taken': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq config ts del snapshot ${f.name}`,
-  ),
-  'backup-recipient-taken': duplicateSetting('Backup recipient', 'recipients', 'backup-recipient'),
-  'many-backup-recipients': tooManySettings('backup recipients', 'backup-recipient'),
-  'site-taken': duplicateSetting('Site', 'sites', 'site'),
-  'many-sites': tooManySettings('sites', 'site'),
-  'many-moments': tooManySettings('snapshots', 'snapshot'),
-  'suppression-taken': duplicateSetting('Suppression', 'suppressions', 'suppression'),
-  'many-suppressions': tooManySettings('suppressions', 'suppression'),
-  'tca-taken': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `Threshold rule ${f.name} already exists. Nothing was changed. To change it: netq add tca tca_id ${f.name} <options>`,
-  ),
-  'many-labels': defineMessage(
-    { hostname: safeTextSchema, limit: numberFactSchema },
-    (f) =>
-      `${f.hostname} would exceed the limit of ${f.limit} labels. Nothing was changed. Delete one first: netq config ts del label ${f.hostname} <key>`,
-  ),
-  'large-labels': fixedMessage(
-    'The labels would exceed the limit of four million characters. Nothing was changed. Import fewer hosts or keys.',
-  ),
-  'credential-in-use': defineMessage(
-    { name: safeTextSchema, devices: safeTextSchema },
-    (f) =>
-      `Credential ${f.name} is used by ${f.devices}. Nothing was changed. First delete those devices, or add them again with another credential.`,
-  ),
-  'many-credentials': defineMessage(
-    { limit: numberFactSchema },
-    (f) =>
-      `The limit of ${f.limit} credentials has been reached. Nothing was changed. To delete one: netq del credential <name>`,
-  ),
-  'device-not-recorded': defineMessage(
-    { name: safeTextSchema, problem: safeTextSchema },
-    (f) => `Cannot record ${f.name}: ${f.problem}.`,
-  ),
-  'profile-not-tested': defineMessage(
-    { name: safeTextSchema, problem: safeTextSchema },
-    (f) => `Cannot test a profile on ${f.name}: ${f.problem}.`,
   ),
   'configuration-outdated': fixedMessage(
     'The configuration is being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
@@ -670,30 +399,6 @@ const conflicts = {
   ),
   'own-address-unknown': fixedMessage(
     'This server cannot tell at which address the nodes reach it. Nothing was changed. Run: netq setup node address <ip>',
-  ),
-  'labels-changed': fixedMessage(
-    'The labels are being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
-  ),
-  'tca-changed': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `Threshold rule ${f.name} was changed or deleted at the same time. Nothing was changed. Check it and try again: netq show tca tca_id ${f.name}`,
-  ),
-  'default-tca': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `${f.name} is a default rule and cannot be deleted. Nothing was changed. To deactivate it: netq add tca tca_id ${f.name} is_active false`,
-  ),
-  'many-tcas': fixedMessage(
-    'The limit of 100 threshold rules has been reached. Nothing was changed. To delete one: netq del tca tca_id <name>',
-  ),
-  'validation-taken': duplicateSetting('Validation', 'validations', 'validation'),
-  'many-validations': tooManySettings('validations', 'validation'),
-  'enrolment-token-taken': duplicateSetting('Enrollment token', 'tokens', 'enrollment'),
-  'many-enrolment-tokens': tooManySettings('enrollment tokens', 'enrollment-token'),
-  'test-not-taken': defineMessage(
-    { name: safeTextSchema, problem: safeTextSchema },
-    (f) => `The test notification to ${f.name} failed: ${f.problem}`,
   ),
   'still-leaving': fixedMessage(
     'This server is still leaving its previous cluster. Nothing was changed. Run the command again when that completes. To see its progress: netq config ts show server config',
@@ -777,33 +482,26 @@ const unavailable = {
   ),
 }
 
+const errorTemplates = {
+  ...withHttpStatus(400, badRequest),
+  ...withHttpStatus(401, unauthorized),
+  ...withHttpStatus(403, forbidden),
+  ...withHttpStatus(404, notFound),
+  ...withHttpStatus(409, conflicts),
+  ...withHttpStatus(HTTP_RETRY_STATUS, retryRequired),
+  ...withHttpStatus(503, unavailable),
+  ...settingErrors,
+}
+
 /**
  * The reasons that a request is rejected, leaving everything unchanged. A message may lack its final period,
  * which the caller adds (see ensurePeriod).
  */
-export const apiErrors = defineCatalog({
-  ...badRequest,
-  ...unauthorized,
-  ...forbidden,
-  ...notFound,
-  ...conflicts,
-  ...retryRequired,
-  ...unavailable,
-})
+export const apiErrors = defineCatalog(errorTemplates)
 
 export type ErrorValue = CatalogValue<typeof apiErrors>
 
-const HTTP_STATUSES = [
-  [badRequest, 400],
-  [unauthorized, 401],
-  [forbidden, 403],
-  [notFound, 404],
-  [conflicts, 409],
-  [retryRequired, HTTP_RETRY_STATUS],
-  [unavailable, 503],
-] as const
-export const errorCodeToHttpStatus = (code: ErrorValue['code']) =>
-  HTTP_STATUSES.find(([codes]) => Object.hasOwn(codes, code))![1]
+export const errorCodeToHttpStatus = (code: ErrorValue['code']): number => errorTemplates[code].status
 
 /** A request was rejected for a cataloged reason, and nothing was changed. */
 export class ApiError extends UserError {

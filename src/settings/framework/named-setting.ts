@@ -61,7 +61,7 @@ export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> 
 
 /**
  * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
- * routes, peer messages and access rules all derive from this declaration, once registry.ts lists it.
+ * routes, peer messages and access rules all derive from this declaration, once index.ts lists it.
  */
 export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord>
   extends SettingStorage<T> {

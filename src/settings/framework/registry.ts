@@ -1,13 +1,6 @@
 import { z } from 'zod'
 import { changeSetting } from '../../contracts/change-gate/storage.ts'
-import { apiTokenSetting } from '../api-tokens/schema.ts'
-import { backupRecipientSetting } from '../backup-recipients/schema.ts'
-import { siteSetting } from '../sites/schema.ts'
-import { snapshotSetting } from '../snapshots/schema.ts'
-import { ssoSetting } from '../sso/schema.ts'
-import { suppressionSetting } from '../suppressions/schema.ts'
-import { thresholdSetting } from '../thresholds/schema.ts'
-import { validationSetting } from '../validations/schema.ts'
+import { storedSettings } from '../generated/stored-settings.ts'
 import type {
   NamedSettingDefinition,
   NamedSettingRecord,
@@ -15,24 +8,18 @@ import type {
   SettingStorage,
 } from './named-setting.ts'
 
-export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
-  apiTokenSetting,
-  backupRecipientSetting,
-  snapshotSetting,
-  suppressionSetting,
-  validationSetting,
-]
+/** Everything that is stored as named records, including what has routes of its own. */
+export const STORED_SETTINGS: readonly SettingStorage[] = [...storedSettings, changeSetting]
 
 /** The settings that `netq config ts show|del <noun>` lists and deletes. */
-export const LISTED_SETTINGS: readonly NamedSettingView[] = [...NAMED_SETTINGS, siteSetting]
+export const LISTED_SETTINGS: readonly NamedSettingView[] = STORED_SETTINGS.filter(
+  (setting): setting is NamedSettingView => 'columns' in setting,
+)
 
-/** Includes the settings that have routes of their own. */
-export const STORED_SETTINGS: readonly SettingStorage[] = [
-  ...LISTED_SETTINGS,
-  thresholdSetting,
-  changeSetting,
-  ssoSetting,
-]
+/** The settings whose `add` route derives from the declaration, too. */
+export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = LISTED_SETTINGS.filter(
+  (setting): setting is NamedSettingDefinition => 'parseRequest' in setting,
+)
 
 /** The largest record is a change with its report. */
 const MAX_RECORD_CHARS = 250_000

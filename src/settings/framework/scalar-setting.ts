@@ -54,7 +54,7 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
 
 /**
  * A replicated setting that has one of a few values. Its commands, routes, access rule, audit name, peer
- * call, Redis function and reference entry derive from this, once scalar-settings.ts lists it.
+ * call, Redis function and reference entry derive from this, once index.ts lists its directory.
  */
 export interface ScalarSetting<V extends string = string, Name extends string = string>
   extends Omit<ScalarSettingDeclaration<V, Name>, 'wire'> {

@@ -1,27 +1,7 @@
-import { alertNotificationsSetting, alertSeveritySetting, flapHoldSetting } from '../alerts/schema.ts'
-import { clearTextSetting } from '../clear-text/schema.ts'
-import { enrollmentSetting } from '../enrollment/schema.ts'
-import { flowLearningSetting } from '../flow-learning/schema.ts'
-import { passiveLossSetting } from '../passive-loss/schema.ts'
-import { probesSetting } from '../probes/schema.ts'
-import { readAccessSetting } from '../read-access/schema.ts'
-import { storeAccessSetting } from '../store-access/schema.ts'
+import { scalarSettings } from '../generated/scalar-settings.ts'
 import type { ScalarSetting } from './scalar-setting.ts'
 
-const settings = [
-  clearTextSetting,
-  readAccessSetting,
-  storeAccessSetting,
-  probesSetting,
-  flowLearningSetting,
-  passiveLossSetting,
-  enrollmentSetting,
-  alertNotificationsSetting,
-  alertSeveritySetting,
-  flapHoldSetting,
-]
+export type ScalarSettingName = (typeof scalarSettings)[number]['name']
 
-export type ScalarSettingName = (typeof settings)[number]['name']
-
-/** All scalar settings, in help order. */
-export const SCALAR_SETTINGS: readonly ScalarSetting<string, ScalarSettingName>[] = settings
+/** All scalar settings, in help order. This is apart from registry.ts, because the CLI must not load zod. */
+export const SCALAR_SETTINGS: readonly ScalarSetting<string, ScalarSettingName>[] = scalarSettings

@@ -1,0 +1,25 @@
+import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { textListSchema } from '../../contracts/schemas.ts'
+
+export const clearTextErrors = {
+  ...withHttpStatus(400, {
+    'bad-clear-text': fixedMessage('The clear-text setting must be allowed or refused. Nothing was changed.'),
+  }),
+  ...withHttpStatus(409, {
+    'clear-text-needs': defineMessage(
+      { servers: textListSchema },
+      (f) =>
+        `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
+    ),
+  }),
+}
+
+export const clearTextResults = {
+  'clear-text-refused': fixedMessage(
+    'TLS is now required (clear text is refused). Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (the first build of 0.1.0) can no longer report.',
+  ),
+  'clear-text-allowed': fixedMessage(
+    'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
+  ),
+  'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
+}

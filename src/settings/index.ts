@@ -1,0 +1,30 @@
+/**
+ * The directories of all settings, in the order of the help and of the configuration file, in which a section
+ * may refer to those before it. After a change, run `npm run docs`, which rewrites the lists in `generated/`.
+ */
+export const SETTING_DIRECTORIES: readonly string[] = [
+  'clear-text',
+  'read-access',
+  'store-access',
+  'probes',
+  'flow-learning',
+  'passive-loss',
+  'enrollment',
+  'alerts',
+  'limits',
+  'labels',
+  'intent',
+  'devices',
+  'notifier',
+  'api-tokens',
+  'backup-recipients',
+  'snapshots',
+  'suppressions',
+  'validations',
+  'sites',
+  'thresholds',
+  'blueprint',
+  'custom-checks',
+  'audit-syslog',
+  'sso',
+]

@@ -1,0 +1,18 @@
+import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema } from '../../contracts/schemas.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+
+export const intentErrors = withHttpStatus(404, {
+  'large-intent': fixedMessage(
+    'The intent exceeds the limit of one million characters. Nothing was changed. Replace long lists with labels or prefixes.',
+  ),
+})
+
+export const intentResults = {
+  'intent-added': defineMessage(
+    { rules: numberFactSchema },
+    (f) => `Saved the intent with ${pluralize(f.rules, 'rule')}. To check it: netq check reachability`,
+  ),
+  'intent-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
+  'intent-deleted': fixedMessage('Deleted the intent.'),
+}

@@ -1,0 +1,31 @@
+import { z } from 'zod'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { formatLimitScope, formatLimitUnit, type LimitName, limitNames, toLimitCliName } from './schema.ts'
+
+const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
+
+export const limitErrors = withHttpStatus(400, {
+  'no-limit': defineMessage(
+    { known: textListSchema },
+    (f) => `Unknown limit. Nothing was changed. Valid limits: ${f.known.map(toLimitCliName).join(', ')}`,
+  ),
+  'no-limit-of-table': defineMessage(
+    { known: textListSchema },
+    (f) =>
+      `Unknown table, or this limit cannot be set per table. Nothing was changed. Per-table limits: ${f.known.map(toLimitCliName).join(', ')}`,
+  ),
+  'bad-limit': fixedMessage('A limit must be an integer from 1 to 1000000000. Nothing was changed.'),
+})
+
+export const limitResults = {
+  'limit-set': defineMessage(
+    { limit, amount: numberFactSchema, table: z.exactOptional(safeTextSchema) },
+    (f) =>
+      `Set the limit ${toLimitCliName(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
+  ),
+  'limit-of-all': defineMessage(
+    { limit, table: safeTextSchema },
+    (f) => `Table ${f.table} now uses the global limit ${toLimitCliName(f.limit)}.`,
+  ),
+}

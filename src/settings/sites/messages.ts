@@ -1,0 +1,47 @@
+import { defineMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { safeNameSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import {
+  defineDuplicateName,
+  defineTooMany,
+  defineUnknownName,
+  nameFacts,
+} from '../framework/message-forms.ts'
+
+export const siteErrors = {
+  ...withHttpStatus(400, {
+    'bad-site': defineMessage(
+      { problem: safeTextSchema },
+      (f) => `Cannot save the site. ${f.problem}. Nothing was changed.`,
+    ),
+    'unknown-site': defineMessage(
+      { name: safeTextSchema, known: textListSchema },
+      (f) => `Unknown site ${f.name}. Select all, or any of: ${f.known.join(', ')}`,
+    ),
+  }),
+  ...withHttpStatus(404, {
+    'no-site': defineUnknownName('site', 'sites', 'site'),
+  }),
+  ...withHttpStatus(409, {
+    'site-taken': defineDuplicateName('Site', 'sites', 'site'),
+    'many-sites': defineTooMany('sites', 'site'),
+  }),
+}
+
+export const siteResults = {
+  'site-saved': defineMessage(
+    nameFacts,
+    (f) =>
+      `Saved site ${f.name}, which accepts the token. To query it, run: netq show agents --site ${f.name}`,
+  ),
+  'site-server-pinned': defineMessage(
+    { server: safeNameSchema, fingerprint: safeTextSchema },
+    (f) =>
+      `Pinned ${f.server} with the fingerprint ${f.fingerprint}. To compare it, run at that site: netq config ts show server ${f.server}`,
+  ),
+  'site-named': defineMessage(nameFacts, (f) => `This cluster is now site ${f.name}.`),
+  'site-deleted': defineMessage(
+    nameFacts,
+    (f) =>
+      `Deleted site ${f.name}. If it had an API token, that stays valid until you delete it at that site.`,
+  ),
+}

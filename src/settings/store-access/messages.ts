@@ -1,0 +1,12 @@
+import { defineMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { numberFactSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineUnverifiedRestriction } from '../framework/message-forms.ts'
+
+export const storeAccessErrors = withHttpStatus(409, {
+  'store-access-unverified': defineUnverifiedRestriction('store access'),
+  'agents-without-login': defineMessage(
+    { hosts: textListSchema, more: numberFactSchema },
+    (f) =>
+      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq config ts revoke agent <hostname>`,
+  ),
+})

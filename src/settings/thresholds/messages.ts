@@ -1,0 +1,72 @@
+import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { nameFacts } from '../framework/message-forms.ts'
+
+export const thresholdErrors = {
+  ...withHttpStatus(400, {
+    'bad-tca': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}. Nothing was changed.`),
+    'no-tca-event': defineMessage(
+      { eventId: safeTextSchema, similar: textListSchema },
+      (f) => `Unknown event ID ${f.eventId}. Nothing was changed. Valid IDs include: ${f.similar.join(', ')}`,
+    ),
+    'unsupported-tca-event': defineMessage(
+      { eventId: safeTextSchema, reason: safeTextSchema },
+      (f) => `${f.eventId} is not supported: ${f.reason}. Nothing was changed.`,
+    ),
+    'no-tca-channel': defineMessage(
+      { name: safeTextSchema, known: textListSchema },
+      (f) =>
+        `Unknown channel ${f.name}. Nothing was changed. ${f.known.length > 0 ? `Valid channels: ${f.known.join(', ')}` : 'To add one: netq config ts add notifier integration'}`,
+    ),
+  }),
+  ...withHttpStatus(404, {
+    'no-tca': defineMessage(
+      { name: safeTextSchema },
+      (f) => `Unknown threshold rule ${f.name}. Nothing was changed. To list the rules: netq show tca`,
+    ),
+  }),
+  ...withHttpStatus(409, {
+    'tca-taken': defineMessage(
+      { name: safeTextSchema },
+      (f) =>
+        `Threshold rule ${f.name} already exists. Nothing was changed. To change it: netq add tca tca_id ${f.name} <options>`,
+    ),
+    'tca-changed': defineMessage(
+      { name: safeTextSchema },
+      (f) =>
+        `Threshold rule ${f.name} was changed or deleted at the same time. Nothing was changed. Check it and try again: netq show tca tca_id ${f.name}`,
+    ),
+    'default-tca': defineMessage(
+      { name: safeTextSchema },
+      (f) =>
+        `${f.name} is a default rule and cannot be deleted. Nothing was changed. To deactivate it: netq add tca tca_id ${f.name} is_active false`,
+    ),
+    'many-tcas': fixedMessage(
+      'The limit of 100 threshold rules has been reached. Nothing was changed. To delete one: netq del tca tca_id <name>',
+    ),
+  }),
+}
+
+export const thresholdResults = {
+  // `tca-saved` and `tca-deleted` have NetQ's wording.
+  'tca-saved': defineMessage(nameFacts, () => 'Successfully added/updated tca'),
+  'tca-routing': defineMessage(
+    { name: safeTextSchema, channels: textListSchema, severity: safeTextSchema },
+    (f) =>
+      `${f.channels.length > 0 ? `${f.name} notifies ${f.channels.join(', ')}` : `${f.name} has no channel, so the notifier's filters route its alerts`}, with severity ${f.severity}.`,
+  ),
+  'tca-matches': defineMessage(
+    { count: numberFactSchema, noun: safeTextSchema, examples: textListSchema },
+    (f) =>
+      `It now matches ${pluralize(f.count, f.noun)}: ${f.examples.join(', ')}${f.count > f.examples.length ? ' and others' : ''}.`,
+  ),
+  'tca-warning': defineMessage({ warning: safeTextSchema }, (f) => f.warning),
+  'tca-inactive': defineMessage(nameFacts, (f) => `${f.name} is not active and raises no alerts.`),
+  'tca-reset': defineMessage(
+    nameFacts,
+    (f) =>
+      `Reset the default rule ${f.name}, which is active again. To deactivate it: netq add tca tca_id ${f.name} is_active false`,
+  ),
+  'tca-deleted': defineMessage(nameFacts, (f) => `Successfully deleted TCA ${f.name}`),
+}
