@@ -191,7 +191,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
- * | `validation <name>` | ValidationResult (scheduled-validation.ts) |
+ * | `validation <name>` | ValidationResult (settings/validations/schema.ts) |
  */
 export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)

@@ -76,18 +76,18 @@ it('no console command reads a file on the server', () => {
     'config ts restore <file> identity <identity-file> [yes] [json]',
     'config ts restore <file> replace-settings [identity <identity-file>] [yes] [json]',
     'config ts restore <file> drill [identity <identity-file>] [yes] [json]',
-    'config ts add blueprint <file> [json]',
-    'config ts add intent <file> [json]',
     'apply <file> [dry-run] [prune] [json]',
-    'config ts add certificate <file> key <key-file> [json]',
+    'config ts add intent <file> [json]',
     expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier webhook .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier email .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier alertmanager .* \[ca <file>\] \[json\]$/),
+    'config ts add blueprint <file> [json]',
     'config ts set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>] [json]',
     expect.stringMatching(/^config ts set sso /),
+    'config ts add certificate <file> key <key-file> [json]',
   ])
 })
 
