@@ -11,8 +11,8 @@ import { until } from '../lab/util/until.ts'
 import { batchLineEncoders } from '../src/contracts/protocol/batch.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { callDaemon } from '../src/http/client/rpc-client.ts'
+import { sendToUnixSocket } from '../src/http/client/unix-socket.ts'
 import { readBodyText } from '../src/platform/net/body.ts'
-import { requestUnixSocket } from '../src/platform/net/unix-http-client.ts'
 import { RedisInfo } from '../src/store/client/redis-info.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { routeTable } from '../src/tables/l3/route.ts'
@@ -183,7 +183,7 @@ async function measurePages({ server, leaves, report }: Run): Promise<void> {
   let cursor: string | undefined
   do {
     const startedAt = performance.now()
-    const { body } = await requestUnixSocket(server.paths.netqdSocket, {
+    const { body } = await sendToUnixSocket(server.paths.netqdSocket, {
       path: `/api/v1/ip-routes?hostname=leaf[1-3]&limit=4000${cursor ? `&cursor=${cursor}` : ''}`,
       headers: { authorization: 'Bearer bench' },
     })

@@ -4,8 +4,8 @@ import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.
 import { until } from '../lab/util/until.ts'
 import type { SummarizedTopology } from '../src/contracts/protocol/topology.ts'
 import { callDaemon } from '../src/http/client/rpc-client.ts'
+import { sendToUnixSocket } from '../src/http/client/unix-socket.ts'
 import { readBodyText } from '../src/platform/net/body.ts'
-import { requestUnixSocket } from '../src/platform/net/unix-http-client.ts'
 import { Clos, type NodeTables } from './clos.ts'
 import { connectToStore, withCluster } from './clusters.ts'
 import type { Bench } from './report.ts'
@@ -47,10 +47,10 @@ export const topology: Bench = {
         for (const ageMs of [1000 * SAMPLE_INTERVAL_SECONDS, 0]) await sendSamples(nodes, ageMs)
         const query = async (name: string, search: string) => {
           const startedAt = performance.now()
-          const { status, body } = await requestUnixSocket(netqdSocket, {
+          const { status, body } = await sendToUnixSocket(netqdSocket, {
             path: `/api/v1/topology${search}`,
             headers: { authorization: 'Bearer root' },
-            idleTimeoutMs: 60_000,
+            timeouts: { idleMs: 60_000 },
           })
           const text = (await readBodyText(body, 2 ** 26)) ?? ''
           if (status !== 200) throw new Error(text)

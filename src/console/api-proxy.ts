@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../contracts/protocol/local-api.ts'
-import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
+import { sendToUnixSocket } from '../http/client/unix-socket.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { acceptsGzip } from './static-files.ts'
 
@@ -27,25 +27,25 @@ export async function proxyToNetqd(
   // Cancel the query if the client disconnects.
   const controller = new AbortController()
   response.once('close', () => controller.abort())
-  const upstream = await requestUnixSocket(paths.netqdSocket, {
+  const upstream = await sendToUnixSocket(paths.netqdSocket, {
     path: incoming.url ?? '/',
     headers: {
       authorization: `Bearer ${administers ? '' : READ_ONLY_USER_PREFIX}${encodeURIComponent(user)}`,
     },
-    idleTimeoutMs: QUERY_TIMEOUT_MS,
+    timeouts: { idleMs: QUERY_TIMEOUT_MS },
     signal: controller.signal,
   }).catch((cause: unknown) => {
     throw new Error('netqd is not responding on this server; try another server', { cause })
   })
   for (const name of FORWARDED_HEADERS) {
-    const value = upstream.getHeader(name)
+    const value = upstream.headers[name]
     if (value !== undefined) response.setHeader(name, value)
   }
   response.statusCode = upstream.status
   response.setHeader('vary', 'accept-encoding')
   // Gzip would hold back the events of a stream. The bodies contain no credentials, so their compressed size
   // reveals none (BREACH), and the SameSite cookie keeps other sites from making requests to measure.
-  const isJson = upstream.getHeader('content-type')?.startsWith('application/json') === true
+  const isJson = upstream.headers['content-type']?.startsWith('application/json') === true
   if (!isJson || !acceptsGzip(incoming.headers)) return pipeline(upstream.body, response)
   response.setHeader('content-encoding', 'gzip')
   await pipeline(upstream.body, createGzip({ level: GZIP_LEVEL }), response)

@@ -1,8 +1,8 @@
 import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
 import { callDaemon } from '../http/client/rpc-client.ts'
+import { sendToUnixSocket } from '../http/client/unix-socket.ts'
 import type { HttpReply } from '../http/reply.ts'
 import { readBodyText } from '../platform/net/body.ts'
-import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../settings/framework/configuration.ts'
 
@@ -38,15 +38,14 @@ export async function relayToCtsAuth(
   body: object,
   { session, address }: { readonly session: string; readonly address: string },
 ): Promise<HttpReply> {
-  const response = await requestUnixSocket(paths.ctsAuthSocket, {
+  const response = await sendToUnixSocket(paths.ctsAuthSocket, {
     path,
     headers: {
-      'content-type': 'application/json',
       authorization: `Bearer ${session}`,
       [CLIENT_ADDRESS_HEADER]: address,
     },
-    body: JSON.stringify({ ...body, json: true }),
-    idleTimeoutMs: CONFIGURATION_TIMEOUT_MS,
+    json: { ...body, json: true },
+    timeouts: { idleMs: CONFIGURATION_TIMEOUT_MS },
   }).catch((cause: unknown) => {
     throw new Error('cts-auth on this server did not respond; reload to see whether a change was saved', {
       cause,

@@ -1,9 +1,9 @@
 import { networkInterfaces, uptime } from 'node:os'
 import { join } from 'node:path'
 import { HEALTH_PORT } from '../contracts/protocol/local-api.ts'
+import { fetchProbeStatus } from '../http/client/health-probe.ts'
 import { CONTAINER_PATHS } from '../platform/daemon/container.ts'
 import { readFileIfExists, replaceStatusFile } from '../platform/files.ts'
-import { fetchProbeStatus } from '../platform/net/health-client.ts'
 import type { ServiceName } from '../platform/service-catalog.ts'
 
 /** The health check fails if the entry point has not renewed its verdict for this long. */

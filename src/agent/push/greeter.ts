@@ -6,7 +6,8 @@ import {
   MAX_LOGIN_BYTES,
 } from '../../contracts/protocol/agent-login.ts'
 import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../http/client/pinned-pool.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../http/client/request.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
@@ -138,21 +139,18 @@ async function requestLogin(request: LoginRequest): Promise<void> {
 }
 
 async function askServer(host: string, { pins, route, hello, signal }: LoginRequest) {
-  signal.throwIfAborted()
-  const client = new PinnedHttpsClient({ ...route, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
-  const { response, abort } = client.request({
-    host,
-    port: QUERY_HTTPS_PORT,
-    path: AGENT_LOGIN_PATH,
-    body: JSON.stringify({ hello }),
-    verifyCertificate: (_, socket) =>
-      pins.verifyOrPin(host, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)),
-  })
-  const giveUp = () => abort(new Error('it did not respond in time'))
-  const timer = setTimeout(giveUp, RESPONSE_TIMEOUT_MS)
-  signal.addEventListener('abort', giveUp)
+  const pool = new PinnedPool({ ...route, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
+  const destination = pool.getDestination(host, QUERY_HTTPS_PORT, (_, socket) =>
+    pins.verifyOrPin(host, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)),
+  )
   try {
-    const incoming = await response
+    const incoming = await sendRequest(destination, {
+      path: AGENT_LOGIN_PATH,
+      json: { hello },
+      timeouts: { totalMs: RESPONSE_TIMEOUT_MS },
+      createTimeoutError: () => new Error('it did not respond in time'),
+      signal,
+    })
     const text = await readResponseBody(incoming, MAX_LOGIN_BYTES, host)
     if (incoming.statusCode !== 200)
       throw new Error(parseErrorResponse(text).sentence || `status ${incoming.statusCode}`)
@@ -160,8 +158,6 @@ async function askServer(host: string, { pins, route, hello, signal }: LoginRequ
     if (!result) throw new Error('its response is malformed')
     return result
   } finally {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', giveUp)
-    client.close()
+    pool.close()
   }
 }

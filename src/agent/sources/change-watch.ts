@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import type {
   ChangeWatchCommand,
   TableSource,
@@ -63,7 +63,7 @@ function watchSocket(
   /** Aborted unless a subscription is open or being opened. */
   let current: AbortController | undefined
   const listen = async (signal: AbortSignal) => {
-    const { status, body } = await requestUnixSocket(socket, { path, headers: { host: name }, signal })
+    const { status, body } = await sendToUnixSocket(socket, { path, headers: { host: name }, signal })
     if (status !== 200) return
     // Changes from before the connection may have been missed.
     onChange()

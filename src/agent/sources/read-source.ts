@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import type { ExecSource, TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
 import { readBirdSource } from './bird-control.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
@@ -18,7 +18,7 @@ async function fetchFromSocket(endpoint: UnixHttpEndpoint, signal: AbortSignal):
   const { name, path, socket, pidFile } = endpoint
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {
-    const { body } = await requestUnixSocket(socket, { path, headers: { host: name }, signal })
+    const { body } = await sendToUnixSocket(socket, { path, headers: { host: name }, signal })
     const text = await readBodyText(body, MAX_OUTPUT_BYTES)
     if (text !== undefined) return { kind: 'output', text }
     return { kind: 'failed', message: `${name} sent a response larger than ${MAX_OUTPUT_BYTES >> 20} MB` }

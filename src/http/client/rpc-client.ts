@@ -1,7 +1,7 @@
 import { readBodyText } from '../../platform/net/body.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import { sendToUnixSocket } from './unix-socket.ts'
 
 /** Generous, because cts-auth may query its peers first. */
 const DEFAULT_TIMEOUT_MS = 5000
@@ -22,20 +22,13 @@ export async function callDaemon<T>(
   path: string,
   body: object = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
-  { maxBytes = MAX_RESPONSE_BYTES, schema, headers: extraHeaders, signal }: CallOptions<T> = {},
+  { maxBytes = MAX_RESPONSE_BYTES, schema, headers = {}, signal }: CallOptions<T> = {},
 ): Promise<T> {
-  const headers = { 'content-type': 'application/json', ...extraHeaders }
   const fail = (error: Error): never => {
     throw toReadableError(error, socketPath, timeoutMs)
   }
-  const request = {
-    path,
-    headers,
-    body: JSON.stringify(body),
-    idleTimeoutMs: timeoutMs,
-    ...(signal && { signal }),
-  }
-  const response = await requestUnixSocket(socketPath, request).catch(fail)
+  const request = { path, headers, json: body, timeouts: { idleMs: timeoutMs }, signal }
+  const response = await sendToUnixSocket(socketPath, request).catch(fail)
   const text = await readBodyText(response.body, maxBytes).catch(fail)
   if (text === undefined)
     throw new Error(`${socketPath} sent a response larger than ${formatSiUnits(maxBytes, 'B')}`)

@@ -15,7 +15,7 @@ export function getServerIdentity(socket: Socket): string | undefined {
 
 export class IdentityMismatchError extends Error {}
 
-/** Returns a `verifyCertificate` that accepts only certificates of the server with this identity. */
+/** Returns a CertificateVerifier that accepts only certificates of the server with this identity. */
 export const requireServerIdentity = (pin: string) => (_leaf: string | undefined, socket: Socket) => {
   const identity = getServerIdentity(socket)
   if (identity !== pin)

@@ -1,8 +1,8 @@
-import { Agent, type IncomingMessage, request, STATUS_CODES } from 'node:http'
-import { Agent as SecureAgent, request as secureRequest } from 'node:https'
+import { STATUS_CODES } from 'node:http'
 import { selectProxy } from '../../http/client/proxy.ts'
+import { HttpTimeoutError, sendRequest } from '../../http/client/request.ts'
+import { UrlPool } from '../../http/client/url-pool.ts'
 import { isProgrammingError } from '../../platform/log.ts'
-import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
 import type { DeliveryResult } from './adaptive-batcher.ts'
 import { adviseOnUnknownCa } from './ca.ts'
 import { classifyResponse } from './classify-response.ts'
@@ -34,8 +34,7 @@ export class HttpPoster {
   private readonly url: URL
   private readonly settings: ConnectionSettings
   private readonly context: ChannelContext
-  private proxy: URL | undefined
-  private agent: Agent | undefined
+  private pool: UrlPool | undefined
 
   constructor(url: string, settings: ConnectionSettings, context: ChannelContext) {
     this.url = new URL(url)
@@ -46,54 +45,36 @@ export class HttpPoster {
   async post(body: string, signal: AbortSignal, headers: RequestHeaders = {}): Promise<DeliveryResult> {
     const { host } = this.url
     const { timeoutMs } = this.context
-    const timeout = AbortSignal.timeout(timeoutMs)
     try {
-      const response = await this.sendRequest(body, headers, AbortSignal.any([signal, timeout]))
+      this.pool ??= this.createPool()
+      const response = await sendRequest(this.pool.getDestination(), {
+        path: this.pool.path,
+        headers: { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...headers },
+        body,
+        timeouts: { totalMs: timeoutMs },
+        signal,
+      })
       const retryAfter = response.headers['retry-after'] ?? null
       const text = await readBodyPrefix(response)
       return toDeliveryResult(host, { status: response.statusCode ?? 0, retryAfter, text })
     } catch (error) {
       if (signal.aborted) return { outcome: 'retry', problem: `the request to ${host} was canceled` }
-      if (timeout.aborted) {
+      if (error instanceof HttpTimeoutError) {
         return { outcome: 'retry', problem: `${host} did not respond within ${timeoutMs / 1000} s` }
       }
       if (isProgrammingError(error)) throw error
-      return { outcome: 'retry', problem: describeFailure(error as ConnectionError, host, this.proxy) }
+      return { outcome: 'retry', problem: describeFailure(error as ConnectionError, host, this.pool?.proxy) }
     }
   }
 
   async close(): Promise<void> {
-    this.agent?.destroy()
+    this.pool?.close()
   }
 
-  private sendRequest(body: string, extra: RequestHeaders, signal: AbortSignal): Promise<IncomingMessage> {
-    this.agent ??= this.createAgent()
-    const isSecure = this.url.protocol === 'https:'
-    if ((isSecure && this.settings.ca === undefined) || this.proxy?.protocol === 'https:') trustSystemCas()
-    const headers = { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...extra }
-    const options = { method: 'POST', headers, agent: this.agent, signal }
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted()
-      // A request that waits for a proxy's tunnel reports the abort only when the proxy responds.
-      const onAbort = () => reject(signal.reason)
-      signal.addEventListener('abort', onAbort, { once: true })
-      const outgoing = (isSecure ? secureRequest : request)(this.url, options, resolve)
-      outgoing.on('error', reject).on('close', () => signal.removeEventListener('abort', onAbort))
-      outgoing.end(body)
-    })
-  }
-
-  /** With a proxy, the agent opens a CONNECT tunnel for https, and has http forwarded. */
-  private createAgent(): Agent {
+  private createPool(): UrlPool {
     const { timeoutMs, proxyEnvironment = process.env } = this.context
-    const { ca } = this.settings
-    this.proxy = selectProxy(this.url, this.settings.proxy, proxyEnvironment)
-    const proxyEnv = { HTTP_PROXY: this.proxy?.href, HTTPS_PROXY: this.proxy?.href }
-    // The timeout closes idle connections and abandoned tunnels. It must not preempt that of a request.
-    const options = { timeout: timeoutMs + 1000, proxyEnv }
-    if (this.url.protocol === 'https:') return new SecureAgent({ ...options, keepAlive: true, ca })
-    // tinyproxy closes the connection after each forwarded request, without announcing it.
-    return new Agent({ ...options, keepAlive: !this.proxy })
+    const proxy = selectProxy(this.url, this.settings.proxy, proxyEnvironment)
+    return new UrlPool(this.url, { proxy, ca: this.settings.ca, keepAlive: true, idleMs: timeoutMs + 1000 })
   }
 }
 

@@ -1,7 +1,7 @@
-import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http'
-import type { Duplex } from 'node:stream'
 import { createSecureContext, type TLSSocket } from 'node:tls'
 import { DeviceUnreachableError, LoginRefusedError } from '../../collect/driver.ts'
+import { createAgent } from '../../http/client/pinned-pool.ts'
+import { sendRequest } from '../../http/client/request.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { connectTls, getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
@@ -49,7 +49,7 @@ export const buildRunCmds = (cmds: readonly (string | object)[], format: 'json' 
 export class EapiClient {
   private readonly options: TransportOptions
   private readonly login: PasswordLogin
-  private readonly agent = new Agent({ keepAlive: true })
+  private readonly agent = createAgent(() => this.connect(), { keepAlive: true })
   /** The headers that authenticate a request. */
   private session: Promise<Headers> | undefined
   private hasCookies = true
@@ -60,13 +60,6 @@ export class EapiClient {
   constructor(options: TransportOptions, login: PasswordLogin) {
     this.options = options
     this.login = login
-    this.agent.createConnection = (_: ClientRequestArgs, done?: (e: Error | null, s: Duplex) => void) => {
-      this.connect().then(
-        (socket) => done?.(null, socket),
-        (error: Error) => done?.(error, undefined as never),
-      )
-      return undefined
-    }
   }
 
   /** Rejects with AnswerLimitError, DeviceUnreachableError or LoginRefusedError. */
@@ -174,52 +167,51 @@ export class EapiClient {
     }
   }
 
-  private post(post: Post): Promise<Reply> {
+  private async post(post: Post): Promise<Reply> {
     const { address: host, port, limits } = this.options
-    const { path, socket, signal, timeoutMs } = post
-    const body = JSON.stringify(post.body)
-    const { promise, resolve, reject } = Promise.withResolvers<Reply>()
-    const outgoing = request({
-      ...{ host, port, path, method: 'POST' },
-      headers: {
-        ...post.headers,
-        'content-type': 'application/json',
-        'content-length': Buffer.byteLength(body),
-      },
-      ...(socket ? { createConnection: () => socket } : { agent: this.agent }),
-      ...(signal && { signal }),
-    })
-    let hasResponse = false
-    let isSettled = false
-    const fail = (error: unknown) => {
-      if (isSettled) return
-      isSettled = true
+    const { path, body, headers = {}, socket, signal, timeoutMs } = post
+    const connection = socket ? { createConnection: () => socket } : { agent: this.agent }
+    const deviceLoss = new AbortController()
+    let isConnected = false
+    let mayRepeat = false
+    const probe = () => {
+      if (!isConnected) return
+      this.connect(limits.silenceMs * (1 - PROBE_AFTER_SHARE)).then(
+        (other) => other.destroy(),
+        (error: unknown) => deviceLoss.abort(error),
+      )
+    }
+    const probeTimer = setTimeout(probe, limits.silenceMs * PROBE_AFTER_SHARE)
+    try {
+      const response = await sendRequest(
+        { host, port, ...connection },
+        {
+          path,
+          headers,
+          json: body,
+          timeouts: { totalMs: timeoutMs },
+          createTimeoutError: () => new AnswerLimitError(describeSlowAnswer(timeoutMs)),
+          signal: signal ? AbortSignal.any([signal, deviceLoss.signal]) : deviceLoss.signal,
+          onConnected: (isReused) => {
+            isConnected = true
+            // The device may close a kept connection just as it is used again.
+            mayRepeat = isReused
+          },
+        },
+      )
+      mayRepeat = false
+      const text = await readBodyText(response, limits.maxAnswerBytes)
+      if (text === undefined) throw new AnswerLimitError(describeLargeAnswer(limits.maxAnswerBytes))
+      return { status: response.statusCode ?? 0, text, cookies: response.headers['set-cookie'] ?? [] }
+    } catch (error) {
       const isExplained = [AnswerLimitError, DeviceUnreachableError, LoginRefusedError].some(
         (kind) => error instanceof kind,
       )
-      outgoing.destroy()
-      if (isExplained || signal?.aborted) reject(error)
-      // The device may close a kept connection just as it is used again.
-      else if (outgoing.reusedSocket && !hasResponse) resolve(this.post(post))
-      else reject(toUnreachableError('eAPI', port, error))
+      if (isExplained || signal?.aborted) throw error
+      if (!mayRepeat) throw toUnreachableError('eAPI', port, error)
+    } finally {
+      clearTimeout(probeTimer)
     }
-    const read = async (response: IncomingMessage) => {
-      hasResponse = true
-      const text = await readBodyText(response, limits.maxAnswerBytes)
-      if (text === undefined) throw new AnswerLimitError(describeLargeAnswer(limits.maxAnswerBytes))
-      isSettled = true
-      resolve({ status: response.statusCode ?? 0, text, cookies: response.headers['set-cookie'] ?? [] })
-    }
-    const probe = () => {
-      if (isSettled || !outgoing.socket) return
-      this.connect(limits.silenceMs * (1 - PROBE_AFTER_SHARE)).then((other) => other.destroy(), fail)
-    }
-    const timers = [
-      setTimeout(() => fail(new AnswerLimitError(describeSlowAnswer(timeoutMs))), timeoutMs),
-      setTimeout(probe, limits.silenceMs * PROBE_AFTER_SHARE),
-    ]
-    outgoing.on('error', fail).on('response', (response) => read(response).catch(fail))
-    outgoing.end(body)
-    return promise.finally(() => timers.forEach(clearTimeout))
+    return this.post(post)
   }
 }

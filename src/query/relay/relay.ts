@@ -10,7 +10,8 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
-import { PinnedHttpsClient } from '../../http/client/pinned-pool.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type HttpTimeouts, sendRequest } from '../../http/client/request.ts'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
@@ -58,14 +59,20 @@ const ENROLLMENT_RETRY_MS = 200
 const HTTP_UNAUTHORIZED = 401
 const HTTP_FORBIDDEN = 403
 
+const TIMEOUT_MESSAGES: Partial<Record<keyof HttpTimeouts, string>> = {
+  firstResponseMs: 'timed out waiting for a response',
+  processingMs: 'timed out waiting for the query to finish',
+  bodyIdleMs: 'the response stalled',
+}
+
 const NO_CREDENTIALS: NodeCredentials = { headers: {}, isEnrolling: false }
 
 /** A server hit a bug, which it has logged itself. */
 class UpstreamInternalError extends Error {}
 
-/** A serialized query and its deadline in performance.now() time. */
+/** A query and its deadline in performance.now() time. */
 interface UpstreamRequest {
-  readonly body: string
+  readonly json: object
   readonly headers: NodeCredentials['headers']
   readonly deadline: number
 }
@@ -79,7 +86,7 @@ export class QueryRelay {
   private readonly listServers: () => readonly string[]
   private readonly knownServers: PinnedServerCertificates
   private readonly log: Logger
-  private readonly https: PinnedHttpsClient
+  private readonly pool: PinnedPool
   private readonly readCredentials: () => NodeCredentials
   /** The server that handled the previous query. */
   preferredServer: string | undefined
@@ -96,17 +103,17 @@ export class QueryRelay {
     readCredentials = () => NO_CREDENTIALS,
   ) {
     this.readCredentials = readCredentials
-    this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
+    this.pool = new PinnedPool({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
     this.listServers = listServers
     this.knownServers = knownServers
     this.log = log
   }
 
   async show(request: QueryRequest): Promise<HttpReply> {
-    const body = JSON.stringify(addLegacyFields(toWireRequest(request)))
+    const json = addLegacyFields(toWireRequest(request))
     for (const deadline = performance.now() + ENROLLMENT_WAIT_MS; ; await delay(ENROLLMENT_RETRY_MS)) {
       const { headers, isEnrolling, advice } = this.readCredentials()
-      const reply = await this.queryServers(body, headers)
+      const reply = await this.queryServers(json, headers)
       const { problem, status, exitStatus } = reply
       if (problem?.code === 'reader-not-enrolled' && isEnrolling && performance.now() < deadline) continue
       if (!problem || advice === undefined || (status !== HTTP_UNAUTHORIZED && status !== HTTP_FORBIDDEN))
@@ -116,7 +123,7 @@ export class QueryRelay {
     }
   }
 
-  private async queryServers(body: string, headers: UpstreamRequest['headers']): Promise<HttpReply> {
+  private async queryServers(json: object, headers: UpstreamRequest['headers']): Promise<HttpReply> {
     const sharedDeadline = performance.now() + FIRST_RESPONSE_TIMEOUT_MS
     const failures: string[] = []
     let internalErrorCount = 0
@@ -128,7 +135,7 @@ export class QueryRelay {
     for (const server of orderedServers) {
       try {
         const deadline = Math.max(sharedDeadline, performance.now() + MIN_SERVER_TIMEOUT_MS)
-        const reply = await this.queryServer(server, { body, headers, deadline })
+        const reply = await this.queryServer(server, { json, headers, deadline })
         if (reply.status === HTTP_UNAUTHORIZED) {
           refusal ??= reply
           failures.push(`Query to ${server} failed: it does not accept this node's credentials.`)
@@ -156,7 +163,7 @@ export class QueryRelay {
   }
 
   private async queryServer(server: string, request: UpstreamRequest): Promise<HttpReply> {
-    const response = await this.sendRequest(server, request)
+    const response = await this.send(server, request)
     const { statusCode: status = 500, headers } = response
     const warningHeader = headers[WARNING_HEADER]
     const exitHeader = headers[EXIT_STATUS_HEADER]
@@ -177,38 +184,26 @@ export class QueryRelay {
     return toProblemReply(createProblem(status, code, reason, facts), extra)
   }
 
-  private async sendRequest(
-    server: string,
-    { body, headers, deadline }: UpstreamRequest,
-  ): Promise<IncomingMessage> {
-    let timer: NodeJS.Timeout | undefined
-    const setDeadline = (ms: number, message: string) => {
-      clearTimeout(timer)
-      timer = setTimeout(() => abort(new Error(message)), ms)
-    }
-    const { response, abort } = this.https.request({
-      host: server,
-      port: QUERY_HTTPS_PORT,
-      path: '/v1/show',
-      headers,
-      body,
-      verifyCertificate: (fingerprint, socket) => {
-        const issuer = getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)
-        this.knownServers.verifyOrPin(server, issuer ?? fingerprint, fingerprint)
-      },
-      onConnected: () =>
-        setDeadline(Math.max(0, deadline - performance.now()), 'timed out waiting for a response'),
-      onProcessing: () => setDeadline(PROCESSING_TIMEOUT_MS, 'timed out waiting for the query to finish'),
+  private async send(server: string, { json, headers, deadline }: UpstreamRequest): Promise<IncomingMessage> {
+    const destination = this.pool.getDestination(server, QUERY_HTTPS_PORT, (fingerprint, socket) => {
+      const issuer = getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)
+      this.knownServers.verifyOrPin(server, issuer ?? fingerprint, fingerprint)
     })
     try {
-      const incoming = await response
-      incoming.setTimeout(STALL_TIMEOUT_MS, () => abort(new Error('the response stalled')))
-      return incoming
+      return await sendRequest(destination, {
+        path: '/v1/show',
+        headers,
+        json,
+        timeouts: {
+          firstResponseMs: Math.max(0, deadline - performance.now()),
+          processingMs: PROCESSING_TIMEOUT_MS,
+          bodyIdleMs: STALL_TIMEOUT_MS,
+        },
+        createTimeoutError: (timeout) => new Error(TIMEOUT_MESSAGES[timeout]),
+      })
     } catch (error) {
       const isRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
       throw isRefused ? new Error('netqd is not running on that server') : error
-    } finally {
-      clearTimeout(timer)
     }
   }
 }

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { requireShallowJson } from '../../http/json-depth.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { MAX_CONFIGURATION_BYTES } from '../../settings/framework/configuration.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { readBearerToken } from '../service/token-authenticator.ts'
@@ -20,16 +20,15 @@ export async function forwardChange(
   { path, change, extraTimeMs = 0 }: { path: string; change: object; extraTimeMs?: number },
 ): Promise<HttpReply> {
   const caller = { token: readBearerToken(incoming)!, address: getRemoteAddress(incoming.socket) }
-  const request = JSON.stringify({ ...requireShallowJson(change), ...caller })
+  const json = { ...requireShallowJson(change), ...caller }
   try {
-    const response = await requestUnixSocket(ctsAuthSocket, {
+    const response = await sendToUnixSocket(ctsAuthSocket, {
       path,
-      headers: { 'content-type': 'application/json' },
-      body: request,
-      idleTimeoutMs: FORWARD_TIMEOUT_MS + extraTimeMs,
+      json,
+      timeouts: { idleMs: FORWARD_TIMEOUT_MS + extraTimeMs },
     })
     const body = `${await readBodyText(response.body, MAX_RESPONSE_BYTES)}\n`
-    return { status: response.status, type: response.getHeader('content-type')!.split(';')[0]!, body }
+    return { status: response.status, type: response.headers['content-type']!.split(';')[0]!, body }
   } catch (cause) {
     const problem = 'cts-auth on this server did not respond, so the change may not have been saved'
     throw new Error(`${problem}. Repeat the request on another server`, { cause })

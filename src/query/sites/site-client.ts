@@ -6,7 +6,8 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
-import { PinnedHttpsClient, type PinnedRequest } from '../../http/client/pinned-pool.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type HttpRequest, sendRequest } from '../../http/client/request.ts'
 import {
   describeConnectionError,
   IdentityMismatchError,
@@ -67,7 +68,7 @@ interface Attempt {
 export class SiteClient {
   readonly access: SiteAccess
   private readonly timeouts: SiteTimeouts
-  private readonly https: PinnedHttpsClient
+  private readonly pool: PinnedPool
   private preferred: SiteServer
   private keepAliveTimer: NodeJS.Timeout | undefined
   private keepAliveUntil = 0
@@ -77,7 +78,7 @@ export class SiteClient {
     this.access = access
     this.timeouts = timeouts
     this.preferred = access.servers[0]!
-    this.https = new PinnedHttpsClient({ connectMs: timeouts.acceptMs, maxKeepAliveSockets: MAX_SOCKETS })
+    this.pool = new PinnedPool({ connectMs: timeouts.acceptMs, maxKeepAliveSockets: MAX_SOCKETS })
   }
 
   async query(
@@ -102,7 +103,7 @@ export class SiteClient {
   close(): void {
     this.isClosed = true
     clearInterval(this.keepAliveTimer)
-    this.https.close()
+    this.pool.close()
   }
 
   /** Resolves with the finished attempts, once one is conclusive or all servers have been tried. */
@@ -142,9 +143,8 @@ export class SiteClient {
     onAccepted: () => void,
   ): Promise<SiteAnswer | SiteError> {
     const headers = { authorization: `Bearer ${this.access.token}` }
-    const body = JSON.stringify(request)
     const send = () =>
-      this.send(server, { path: '/v1/show', headers, body, onProcessing: onAccepted }, signal)
+      this.send(server, { path: '/v1/show', headers, json: request, onProcessing: onAccepted, signal })
     try {
       // The server may have closed a kept connection just now.
       const response = await send().catch((error: NodeJS.ErrnoException) =>
@@ -159,28 +159,13 @@ export class SiteClient {
     }
   }
 
-  private async send(
-    { address, fingerprint }: SiteServer,
-    options: Pick<PinnedRequest, 'path' | 'headers' | 'body' | 'onProcessing'>,
-    signal: AbortSignal,
-  ): Promise<IncomingMessage> {
-    const { acceptMs } = this.timeouts
-    const timer = setTimeout(() => abort(new Error(`no response within ${acceptMs / 1000} s`)), acceptMs)
-    const { response, abort } = this.https.request({
-      ...options,
-      host: address,
-      port: QUERY_HTTPS_PORT,
-      verifyCertificate: requireServerIdentity(fingerprint),
-      onProcessing() {
-        clearTimeout(timer)
-        options.onProcessing?.()
-      },
-    })
-    let incoming: IncomingMessage | undefined
-    // The connection of a response that has been read is back in the pool, and stays there.
-    signal.addEventListener('abort', () => incoming?.readableEnded || abort(signal.reason), { once: true })
-    incoming = await response.finally(() => clearTimeout(timer))
-    return incoming
+  private send({ address, fingerprint }: SiteServer, request: HttpRequest): Promise<IncomingMessage> {
+    const destination = this.pool.getDestination(
+      address,
+      QUERY_HTTPS_PORT,
+      requireServerIdentity(fingerprint),
+    )
+    return sendRequest(destination, { ...request, timeouts: { firstResponseMs: this.timeouts.acceptMs } })
   }
 
   /** Keeps a connection open for a while after a query, which saves the next one two round trips. */
@@ -192,11 +177,8 @@ export class SiteClient {
         this.keepAliveTimer = undefined
         return
       }
-      this.send(
-        this.preferred,
-        { path: '/v1/alive', body: '{}' },
-        AbortSignal.timeout(this.timeouts.acceptMs),
-      )
+      const signal = AbortSignal.timeout(this.timeouts.acceptMs)
+      this.send(this.preferred, { path: '/v1/alive', json: {}, signal })
         .then((response) => response.on('error', () => {}).resume())
         // The next query finds another server.
         .catch(() => {})

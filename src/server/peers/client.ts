@@ -50,7 +50,8 @@ import {
 } from '../../contracts/protocol/setting-writes.ts'
 import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../http/client/pinned-pool.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type Destination, readResponseBody, sendRequest } from '../../http/client/request.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -117,7 +118,7 @@ const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report,
 export class PeerClient {
   private readonly address: string
   private readonly state: ClusterState
-  private readonly https: PinnedHttpsClient
+  private readonly pool: PinnedPool
   private readonly candidates: ProposedServerSource
   private readonly onLost: () => void
   /** The last result for each peer that did not respond. */
@@ -142,7 +143,7 @@ export class PeerClient {
     this.state = state
     this.candidates = candidates
     this.onLost = onLost
-    this.https = new PinnedHttpsClient({
+    this.pool = new PinnedPool({
       identity,
       ...(localAddress === undefined ? {} : { localAddress }),
       connectMs: CONNECT_TIMEOUT_MS,
@@ -378,23 +379,26 @@ export class PeerClient {
 
   /** Opens a connection to the Redis of `ip` through its cts-auth. */
   async connectToRedis(ip: string): Promise<Socket> {
-    const { response, abort } = this.https.request({
-      host: ip,
-      port: PEER_PORT,
+    const refusal = new Error(`${ip} did not relay the connection to its Redis`)
+    const response = await sendRequest(this.getDestination(ip), {
       path: REDIS_RELAY_PATH,
       headers: { [SENDER_HEADER]: this.address, connection: 'upgrade', upgrade: 'redis' },
-      verifyCertificate: (fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates),
+      timeouts: { totalMs: CONNECT_TIMEOUT_MS },
+      createTimeoutError: () => refusal,
     })
-    const refusal = new Error(`${ip} did not relay the connection to its Redis`)
-    const timer = setTimeout(() => abort(refusal), CONNECT_TIMEOUT_MS)
-    const { statusCode, socket } = await response.finally(() => clearTimeout(timer))
-    if (statusCode === 101) return socket.setNoDelay().unref()
-    abort(refusal)
+    if (response.statusCode === 101) return response.socket.setNoDelay().unref()
+    response.destroy()
     throw refusal
   }
 
   close(): void {
-    this.https.close()
+    this.pool.close()
+  }
+
+  private getDestination(ip: string, verify?: PeerRequest<unknown>['verify']): Destination {
+    const verifyPin = (fingerprint: string | undefined) =>
+      verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)
+    return this.pool.getDestination(ip, PEER_PORT, verify ?? verifyPin)
   }
 
   private async post(ip: string, path: string, body = {}, timeoutMs = PEER_TIMEOUT_MS): Promise<void> {
@@ -405,20 +409,15 @@ export class PeerClient {
   private async request<T>(ip: string, request: PeerRequest<T>): Promise<T> {
     const { path, body, schema, description = 'response', verify, onLists } = request
     const { timeoutMs = PEER_TIMEOUT_MS, maxBytes = MAX_PEER_RESPONSE_BYTES } = request
-    const { response, abort } = this.https.request({
-      host: ip,
-      port: PEER_PORT,
-      path,
-      headers: { [SENDER_HEADER]: this.address },
-      body: body && JSON.stringify(body),
-      verifyCertificate:
-        verify ?? ((fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)),
-    })
-    const onTimeout = () =>
-      abort(new PeerUnreachableError(unreachableReasons.create('no-answer', { server: ip, ms: timeoutMs })))
-    const timer = setTimeout(onTimeout, timeoutMs)
     try {
-      const incoming = await response
+      const incoming = await sendRequest(this.getDestination(ip, verify), {
+        path,
+        headers: { [SENDER_HEADER]: this.address },
+        json: body,
+        timeouts: { totalMs: timeoutMs },
+        createTimeoutError: () =>
+          new PeerUnreachableError(unreachableReasons.create('no-answer', { server: ip, ms: timeoutMs })),
+      })
       // Save the socket now: once the response ends, it is detached and returned to the pool.
       const { socket, headers } = incoming
       const text = await readResponseBody(incoming, maxBytes, ip)
@@ -434,8 +433,6 @@ export class PeerClient {
       const code = ERRNO_REASONS[(error as NodeJS.ErrnoException).code ?? '']
       if (!code) throw error
       throw new PeerUnreachableError(unreachableReasons.create(code, { server: ip }), { cause: error })
-    } finally {
-      clearTimeout(timer)
     }
   }
 }

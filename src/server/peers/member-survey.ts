@@ -1,5 +1,5 @@
 import { HEALTH_PORT } from '../../contracts/protocol/local-api.ts'
-import { fetchProbeStatus } from '../../platform/net/health-client.ts'
+import { fetchProbeStatus } from '../../http/client/health-probe.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'
 

@@ -1,6 +1,6 @@
 import { attempt } from '../../attempt.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
 import { INFLUX_ADMIN_USER } from './names-and-ports.ts'
 
@@ -104,7 +104,7 @@ async function postToInflux(
   headers: Record<string, string>,
 ): Promise<InfluxResponse> {
   const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-  const response = await requestUnixSocket(socketPath, { path, headers, body, signal })
+  const response = await sendToUnixSocket(socketPath, { path, headers, body, signal })
   const text = await readBodyText(response.body, MAX_RESPONSE_BYTES).catch((error: unknown) => {
     throw signal.aborted ? signal.reason : error
   })

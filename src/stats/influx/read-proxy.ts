@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { REQUEST_TIMEOUT_MS } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 
@@ -87,14 +87,14 @@ export class InfluxReadProxy {
     const controller = new AbortController()
     // InfluxDB ends a query when its connection closes.
     response.once('close', () => controller.abort())
-    const upstream = await requestUnixSocket(this.endpoint.socket, {
+    const upstream = await sendToUnixSocket(this.endpoint.socket, {
       path: '/query',
       headers,
       body,
       signal: controller.signal,
-      idleTimeoutMs: REQUEST_TIMEOUT_MS,
+      timeouts: { idleMs: REQUEST_TIMEOUT_MS },
     })
-    const type = upstream.getHeader('content-type')
+    const type = upstream.headers['content-type']
     response.writeHead(upstream.status, type === undefined ? {} : { 'content-type': type })
     // A client that stops reading would keep its connection slot.
     response.setTimeout(REQUEST_TIMEOUT_MS, () => response.destroy())

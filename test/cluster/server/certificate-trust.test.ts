@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PEER_PORT } from '../../../src/contracts/protocol/peer.ts'
 import { encodeServerReport } from '../../../src/contracts/protocol/peer-report.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../../src/http/client/pinned-pool.ts'
+import { PinnedPool } from '../../../src/http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../../src/http/client/request.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
@@ -42,7 +43,7 @@ test('never trusts an impostor at the address of a failed server, even if add se
     reply.end(JSON.stringify(encodeServerReport(configuredServer(c, [a, b, c])))),
   )
   await new Promise<void>((resolve) => server.listen(PEER_PORT, c, resolve))
-  const impostorClient = new PinnedHttpsClient({
+  const impostorClient = new PinnedPool({
     identity: rogue,
     localAddress: c,
     connectMs: 60_000,
@@ -50,14 +51,8 @@ test('never trusts an impostor at the address of a failed server, even if add se
   })
   /** Requests the cluster key as the impostor. */
   const requestKey = async (host: string) => {
-    const { response } = impostorClient.request({
-      host,
-      port: PEER_PORT,
-      path: '/v1/join',
-      body: '{}',
-      verifyCertificate: () => {},
-    })
-    const reply = await response
+    const destination = impostorClient.getDestination(host, PEER_PORT, () => {})
+    const reply = await sendRequest(destination, { path: '/v1/join', json: {} })
     return `${reply.statusCode} ${parseErrorResponse(await readResponseBody(reply, 10_000, 'the response')).sentence}`
   }
   const refused = new RegExp(`^403 the certificate of ${c} has changed \\(expected ${pinned}, got `)

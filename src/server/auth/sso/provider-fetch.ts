@@ -1,9 +1,8 @@
-import { type IncomingMessage, request } from 'node:http'
-import { Agent, request as secureRequest } from 'node:https'
 import type { CustomFetch } from 'openid-client'
 import { selectProxy } from '../../../http/client/proxy.ts'
+import { HttpTimeoutError, sendRequest } from '../../../http/client/request.ts'
+import { UrlPool } from '../../../http/client/url-pool.ts'
 import { readBodyText } from '../../../platform/net/body.ts'
-import { trustSystemCas } from '../../../platform/net/trusted-cas.ts'
 import { isConfidentialUrl } from '../../../settings/sso/schema.ts'
 import { SsoRefusal } from './refusal.ts'
 
@@ -21,15 +20,15 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
     const url = new URL(address)
     const refuse = (problem: string) => new SsoRefusal('sso-provider', `${url.host} ${problem}`)
     if (!isConfidentialUrl(url)) throw refuse('would be reached without TLS')
-    const signal = AbortSignal.timeout(PROVIDER_TIMEOUT_MS)
-    const proxy = selectProxy(url, undefined, process.env)
-    const agent = url.protocol === 'https:' && createAgent(ca, proxy)
+    const proxy = url.protocol === 'https:' ? selectProxy(url, undefined, process.env) : undefined
+    const pool = new UrlPool(url, { proxy, ca, keepAlive: false, idleMs: 2 * PROVIDER_TIMEOUT_MS })
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        // A request that waits for a proxy's tunnel reports the abort only when the proxy responds.
-        signal.addEventListener('abort', () => reject(signal.reason))
-        const outgoing = (agent ? secureRequest : request)(url, { method, headers, agent, signal }, resolve)
-        outgoing.on('error', reject).end(body?.toString())
+      const response = await sendRequest(pool.getDestination(), {
+        path: pool.path,
+        method,
+        headers,
+        body: body?.toString(),
+        timeouts: { totalMs: PROVIDER_TIMEOUT_MS },
       })
       const text = await readBodyText(response, MAX_RESPONSE_BYTES)
       if (text === undefined) throw refuse(`sent more than ${MAX_RESPONSE_BYTES / 1024} KiB`)
@@ -38,7 +37,8 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
       return new Response(text || null, { status: response.statusCode!, headers: { 'content-type': type } })
     } catch (error) {
       if (error instanceof SsoRefusal) throw error
-      if (signal.aborted) throw refuse(`did not respond within ${PROVIDER_TIMEOUT_MS / 1000} s`)
+      if (error instanceof HttpTimeoutError)
+        throw refuse(`did not respond within ${PROVIDER_TIMEOUT_MS / 1000} s`)
       const { code = 'invalid response' } = error as NodeJS.ErrnoException
       if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
         throw refuse(`has a certificate for another name; use that name in the issuer (${code})`)
@@ -46,13 +46,7 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
         ? refuse(`has a certificate that no trusted CA has signed (${code})`)
         : refuse(`cannot be reached${proxy ? ' through the proxy' : ''} (${code})`)
     } finally {
-      if (agent) agent.destroy()
+      pool.close()
     }
   }
-}
-
-function createAgent(ca: string | undefined, proxy: URL | undefined): Agent {
-  trustSystemCas()
-  // The timeout closes an abandoned tunnel.
-  return new Agent({ ca, timeout: 2 * PROVIDER_TIMEOUT_MS, proxyEnv: { HTTPS_PROXY: proxy?.href } })
 }

@@ -1,6 +1,7 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { QUERY_HTTPS_PORT } from '../../../contracts/protocol/local-api.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../../http/client/pinned-pool.ts'
+import { PinnedPool } from '../../../http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../../http/client/request.ts'
 import {
   describeConnectionError,
   getServerIdentity,
@@ -69,19 +70,16 @@ export async function requireAcceptedToken(
   token: string,
   pinned: readonly SiteServer[],
 ): Promise<void> {
-  const https = new PinnedHttpsClient({ connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
-  const deadline = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
+  const pool = new PinnedPool({ connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
   const findProblem = async ({ address, fingerprint }: SiteServer) => {
-    const { response, abort } = https.request({
-      host: address,
-      port: QUERY_HTTPS_PORT,
-      path: '/api/v1/agents?count=true',
-      headers: { authorization: `Bearer ${token}` },
-      verifyCertificate: requireServerIdentity(fingerprint),
-    })
-    deadline.addEventListener('abort', () => abort(new Error('it timed out')))
+    const destination = pool.getDestination(address, QUERY_HTTPS_PORT, requireServerIdentity(fingerprint))
     try {
-      const incoming = await response
+      const incoming = await sendRequest(destination, {
+        path: '/api/v1/agents?count=true',
+        headers: { authorization: `Bearer ${token}` },
+        timeouts: { totalMs: ANSWER_TIMEOUT_MS },
+        createTimeoutError: () => new Error('it timed out'),
+      })
       const text = await readResponseBody(incoming, MAX_RESPONSE_BYTES, address)
       if (incoming.statusCode === 200 && /"count": ?\d/.test(text)) return undefined
       const reason =
@@ -92,7 +90,7 @@ export async function requireAcceptedToken(
     }
   }
   const problems = await Promise.all(servers.map(findProblem))
-  https.close()
+  pool.close()
   const isPinned = (i: number) => pinned.some(({ fingerprint }) => fingerprint === servers[i]!.fingerprint)
   const isConfirmed = problems.some((one, i) => one === undefined && isPinned(i))
   const problem = problems.find((one, i) => one !== undefined && !(isConfirmed && isPinned(i)))

@@ -10,11 +10,11 @@ import { join } from 'node:path'
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import {
-  type PinnedClientOptions,
-  PinnedHttpsClient,
-  type PinnedRequest,
-  readResponseBody,
+  type CertificateVerifier,
+  PinnedPool,
+  type PinnedPoolOptions,
 } from '../../../../src/http/client/pinned-pool.ts'
+import { type HttpRequest, readResponseBody, sendRequest } from '../../../../src/http/client/request.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -71,24 +71,28 @@ const serve = (listener: RequestListener) =>
     ),
   )
 
-function createClient(behavior: Partial<PinnedClientOptions> = {}): PinnedHttpsClient {
-  const https = new PinnedHttpsClient({ connectMs: 5000, maxKeepAliveSockets: 4, ...behavior })
+function createClient(behavior: Partial<PinnedPoolOptions> = {}): PinnedPool {
+  const https = new PinnedPool({ connectMs: 5000, maxKeepAliveSockets: 4, ...behavior })
   closers.unshift(() => https.close())
   return https
 }
 
-const buildRequest = (overrides: Partial<PinnedRequest> = {}): PinnedRequest => ({
-  host,
-  port: PORT,
-  path: '/v1/thing',
-  body: '{"secret":1}',
-  verifyCertificate: () => {},
-  ...overrides,
-})
+type PinnedRequest = HttpRequest & { readonly verifyCertificate: CertificateVerifier }
+
+function send(pool: PinnedPool, { verifyCertificate = () => {}, ...overrides }: Partial<PinnedRequest> = {}) {
+  const destination = pool.getDestination(host, PORT, verifyCertificate)
+  return sendRequest(destination, { path: '/v1/thing', body: '{"secret":1}', ...overrides })
+}
+
+function sendAbortable(pool: PinnedPool) {
+  const controller = new AbortController()
+  const response = send(pool, { signal: controller.signal })
+  return { response, abort: (reason: Error) => controller.abort(reason) }
+}
 
 /** Sends a request and returns the response body. */
-async function fetchBody(https: PinnedHttpsClient, overrides: Partial<PinnedRequest> = {}): Promise<string> {
-  return readResponseBody(await https.request(buildRequest(overrides)).response, 1000, 'the server')
+async function fetchBody(https: PinnedPool, overrides: Partial<PinnedRequest> = {}): Promise<string> {
+  return readResponseBody(await send(https, overrides), 1000, 'the server')
 }
 
 test('sends the request with the client certificate, and passes the server certificate to the verifier', async () => {
@@ -131,7 +135,7 @@ test('sends nothing to a server that fails certificate verification', async () =
   )
   await until('the connection is closed', () => open.size === 0)
   expect(bytes).toBe(0)
-  const { response, abort } = createClient().request(buildRequest())
+  const { response, abort } = sendAbortable(createClient())
   await until('the request reaches the server', () => bytes > 0)
   abort(new Error('enough'))
   await expect(response).rejects.toThrow('enough')
@@ -162,7 +166,7 @@ test('reuses connections if keep-alive is on, and verifies the certificate for e
 test('times out on a silent server and leaves no connection open', async () => {
   const { open } = await listen(createTcpServer((socket) => socket.resume()))
   const https = createClient({ connectMs: 200, maxKeepAliveSockets: 1 })
-  const pending = [1, 2, 3].map(() => https.request(buildRequest()).response)
+  const pending = [1, 2, 3].map(() => send(https))
   const results = await Promise.allSettled(pending)
   expect(results.map((fingerprint) => (fingerprint as PromiseRejectedResult).reason.message)).toEqual(
     Array(3).fill('connection timed out after 0.2 s'),
@@ -172,13 +176,13 @@ test('times out on a silent server and leaves no connection open', async () => {
 
 test('can abort while connecting and while reading the body', async () => {
   const silent = await listen(createTcpServer((socket) => socket.resume()))
-  const early = createClient({ connectMs: 300 }).request(buildRequest())
+  const early = sendAbortable(createClient({ connectMs: 300 }))
   early.abort(new Error('enough'))
   await expect(early.response).rejects.toThrow('enough')
   await until('no connection is open', () => silent.open.size === 0)
   for (const close of closers.splice(1)) await close()
   const { open } = await serve((_, reply) => void reply.writeHead(200).write('half'))
-  const late = createClient().request(buildRequest())
+  const late = sendAbortable(createClient())
   const head = await late.response
   const text = expect(readResponseBody(head, 1000, 'it')).rejects.toThrow('too long')
   late.abort(new Error('too long'))
@@ -248,7 +252,7 @@ test('accepts a pinned certificate even if it has expired (docs/reference/accoun
   )
   const verify = (fingerprint: string | undefined) => void presented.push(fingerprint)
   const https = createClient({ identity: { key: pair.key, certificate: pair.cert } })
-  const { response } = https.request(buildRequest({ verifyCertificate: verify }))
+  const response = send(https, { verifyCertificate: verify })
   expect(await readResponseBody(await response, 100, 'it')).toBe('accepted')
   expect(presented).toEqual([fingerprint256, fingerprint256])
   // New certificates outlast any server.

@@ -8,7 +8,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { ApiError, apiErrors } from '../../../../src/contracts/messages/errors.ts'
 import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/contracts/protocol/peer.ts'
 import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/client/pinned-pool.ts'
+import { PinnedPool } from '../../../../src/http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../../../src/http/client/request.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -28,7 +29,7 @@ let state: ClusterState
 const log = { error: vi.fn() }
 let handlers: { [K in Exclude<keyof PeerHandlers, 'log'>]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
 let server: FastifyInstance<never>
-let https: PinnedHttpsClient
+let https: PinnedPool
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'psv-'))
@@ -68,7 +69,7 @@ beforeEach(async () => {
   }
   server = createPeerServer(serverIdentity, state, { ...handlers, log }) as never
   await server.listen({ host: a, port: PEER_PORT })
-  https = new PinnedHttpsClient({
+  https = new PinnedPool({
     identity: clientIdentity,
     localAddress: b,
     connectMs: 5000,
@@ -81,14 +82,8 @@ afterEach(async () => {
 })
 
 async function send(path: string, body?: object, from = https) {
-  const payload = {
-    host: a,
-    port: PEER_PORT,
-    path,
-    body: body && JSON.stringify(body),
-    verifyCertificate: () => {},
-  }
-  const response = await from.request(payload).response
+  const destination = from.getDestination(a, PEER_PORT, () => {})
+  const response = await sendRequest(destination, { path, json: body })
   const { statusCode: status, headers } = response
   const { sentence: text, code } = parseErrorResponse(await readResponseBody(response, 100_000, a))
   return { status, lists: headers[MEMBERSHIPS_HEADER], text, code }
@@ -162,7 +157,7 @@ test("passes each member request to its handler, with the caller's address", asy
 })
 
 test('rejects a client with no certificate, a different certificate, or an unlisted address', async () => {
-  const anonymous = new PinnedHttpsClient({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
+  const anonymous = new PinnedPool({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
   expect(await send('/v1/join', {}, anonymous)).toMatchObject({
     status: 403,
     code: 'no-certificate',
