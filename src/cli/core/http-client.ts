@@ -1,7 +1,7 @@
 import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
 import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../contracts/protocol/local-api.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../contracts/protocol/login.ts'
-import { requestUnixSocket, type UnixHttpResponse } from '../../platform/net/unix-http-client.ts'
+import { requestUnixSocket, type UnixHttpResponse } from './unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */
 export interface DaemonResponse extends Omit<UnixHttpResponse, 'getHeader'> {

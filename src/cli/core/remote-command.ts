@@ -6,7 +6,6 @@ import { HTTP_RETRY_STATUS } from '../../contracts/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../contracts/protocol/local-api.ts'
 import { formatServiceCommand } from '../../platform/daemon/container.ts'
 import { formatDemoCommand } from '../../platform/install-location.ts'
-import { TruncatedResponseError } from '../../platform/net/unix-http-client.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
@@ -17,6 +16,7 @@ import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { bindToSites } from './site-option.ts'
 import { type CliTarget, formatTargetName, getTargetByName } from './target-servers.ts'
 import { resolveRejectedTimes } from './time-arguments.ts'
+import { TruncatedResponseError } from './unix-http-client.ts'
 
 /**
  * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only

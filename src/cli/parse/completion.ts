@@ -164,7 +164,7 @@ function toNetqdLookup(args: QueryRequest['args'], hostname?: string): NameLooku
 
 /** Returns no names on any failure, because completion must not print errors. */
 async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readonly string[]> {
-  const { requestUnixSocket } = await import('../../platform/net/unix-http-client.ts')
+  const { requestUnixSocket } = await import('../core/unix-http-client.ts')
   const paths = resolvePaths(target.root)
   try {
     const fromNetqd = lookup.daemon === 'netqd'

@@ -22,7 +22,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },
   'src/grammar/abbreviations.ts': { why: 'command syntax', literals: ['*'] },
   'src/query/service/token-authenticator.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
-  'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
+  'src/cli/core/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example|status) /'] },
   'src/cli/parse/match.ts': {
     why: 'command syntax',

@@ -9,7 +9,7 @@ import {
   requestUnixSocket,
   TruncatedResponseError,
   type UnixHttpRequest,
-} from '../../../../src/platform/net/unix-http-client.ts'
+} from '../../../../src/cli/core/unix-http-client.ts'
 
 const OK = 'HTTP/1.1 200 OK\r\n'
 const PROCESSING = 'HTTP/1.1 102 Processing\r\n\r\n'
