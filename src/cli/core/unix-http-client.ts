@@ -14,10 +14,6 @@ export interface UnixHttpRequest {
   readonly firstByteTimeoutMs?: number
   /** Time allowed for the response head after the first `102 Processing`. */
   readonly processingTimeoutMs?: number
-  /** Time that the connection may be silent, at any stage. */
-  readonly idleTimeoutMs?: number
-  /** Closes the connection at any stage. */
-  readonly signal?: AbortSignal
 }
 
 export interface UnixHttpResponse {
@@ -26,9 +22,7 @@ export interface UnixHttpResponse {
   getHeader(name: string): string | undefined
   /** False if only the end of the connection marks the end of the body, so truncation cannot be detected. */
   readonly delimited: boolean
-  /**
-   * Throws TruncatedResponseError if it ends early. To close the connection, iterate it or abort the signal.
-   */
+  /** Throws TruncatedResponseError if it ends early. To close the connection, iterate it. */
   readonly body: AsyncIterable<Buffer>
 }
 
@@ -37,24 +31,18 @@ export class TruncatedResponseError extends Error {}
 
 /**
  * Sends one HTTP request to a unix socket. HTTP is implemented by hand, because loading node:http would
- * double the startup time of the CLI and add 8 MB to the agent. Every request uses a new connection: a pooled
- * one could close mid-request, and would not show whether the daemon still accepts connections.
+ * double the startup time of the CLI.
  *
  * Rejects with an errno error: the system's own, ETIMEDOUT for a timeout, or ECONNRESET if the connection
  * closes before the response head.
  */
 export async function requestUnixSocket(path: string, request: UnixHttpRequest): Promise<UnixHttpResponse> {
-  const { firstByteTimeoutMs, processingTimeoutMs, idleTimeoutMs, signal } = request
+  const { firstByteTimeoutMs, processingTimeoutMs } = request
   const message = serializeRequest(request)
-  signal?.throwIfAborted()
   const socket = connect({ path })
   const reader = new SocketReader(socket)
-  const abort = () => socket.destroy(signal?.reason)
-  signal?.addEventListener('abort', abort)
-  socket.once('close', () => signal?.removeEventListener('abort', abort))
   const timeOut = (ms: number) => socket.destroy(errnoError('ETIMEDOUT', `no response within ${ms / 1000} s`))
   const startTimer = (ms?: number) => (ms === undefined ? undefined : setTimeout(timeOut, ms, ms))
-  if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, () => timeOut(idleTimeoutMs))
   let timer = startTimer(firstByteTimeoutMs)
   socket.write(message)
   try {

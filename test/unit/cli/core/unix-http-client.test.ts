@@ -95,13 +95,3 @@ test('times out before the first byte, and only once more after 102 Processing',
     expect(send(keepProcessing, timeouts)).rejects.toThrow('no response within 1.2 s'),
   ])
 })
-
-test('the idle timeout and the signal also end a stalled body', async () => {
-  const stall = (socket: Socket) => socket.write(`${OK}\r\nab`)
-  const idle = await send(stall, { idleTimeoutMs: 1000 })
-  await expect(text(idle.body)).rejects.toMatchObject({ cause: { code: 'ETIMEDOUT' } })
-  const controller = new AbortController()
-  const aborted = await send(stall, { signal: controller.signal })
-  controller.abort()
-  await expect(text(aborted.body)).rejects.toThrow(TruncatedResponseError)
-})
