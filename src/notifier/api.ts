@@ -23,11 +23,11 @@ import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../contracts/protoc
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { applyNotifierEdit, type RawNotifierSections } from '../settings/notifier/server/edits.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { listProxyWarnings } from './channels/proxy.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
-import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { type NotifierSections, type NotifierSettings, parseNotifierSections } from './config/parse.ts'
 import {
   describeFilterOrder,

@@ -1,6 +1,6 @@
 import type { PlannedChange } from '../contracts/change-gate/change.ts'
+import { appendSilence, type RawNotifierSections } from '../settings/notifier/server/edits.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
-import { appendSilence, type RawNotifierSections } from './config/edits.ts'
 import { buildNodeRule } from './config/silence-requests.ts'
 import { requireSilenceLimit } from './silence-api.ts'
 

@@ -28,10 +28,14 @@ import {
   tokenSilenceSchema,
   unsilenceSchema,
 } from '../contracts/protocol/silences.ts'
+import {
+  appendSilence,
+  applyNotifierEdit,
+  type RawNotifierSections,
+} from '../settings/notifier/server/edits.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
-import { appendSilence, applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
 import {
   buildNodeRule,

@@ -1,9 +1,9 @@
-import type { Silence, SilenceEntry } from '../../contracts/events/silence.ts'
-import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
-import { MAX_CREATION_LEAD_MS } from '../../settings/framework/named-setting.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import type { Silence, SilenceEntry } from '../../../contracts/events/silence.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
+import { formatIsoSeconds } from '../../../text/parse/time.ts'
+import { MAX_CREATION_LEAD_MS } from '../../framework/named-setting.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */
 export interface RawNotifierSections {
