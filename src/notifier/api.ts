@@ -1,6 +1,5 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import { ConfigError } from '../config/yaml-validation.ts'
 import {
   type CommandResult,
   commandResults,
@@ -14,7 +13,6 @@ import {
   type CompletionNames,
   EXIT_STATUS_HEADER,
   type JsonFlagRequest,
-  type NotifierConfigEdit,
   type NotifierExplainRequest,
   type NotifierServiceRequest,
   type NotifierTestRequest,
@@ -23,29 +21,20 @@ import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../contracts/protoc
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { applyNotifierEdit, type RawNotifierSections } from '../settings/notifier/server/edits.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { listProxyWarnings } from './channels/proxy.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
-import { type NotifierSections, type NotifierSettings, parseNotifierSections } from './config/parse.ts'
-import {
-  describeFilterOrder,
-  describeRule,
-  listIdleRuleWarnings,
-  vetRuleValue,
-} from './config/rule-report.ts'
+import type { NotifierSettings } from './config/parse.ts'
+import { listIdleRuleWarnings } from './config/rule-report.ts'
+import type { RawNotifierSections } from './config/silence-edits.ts'
 import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
 import { explainRouting } from './dispatch/routing.ts'
 import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import { readProxyEnvironment } from './proxy-environment.ts'
 import { readNotifierStatus } from './status-file.ts'
-import {
-  type MasterStoreOperations,
-  type NotifierRedisConnections,
-  VersionConflictError,
-} from './store/notifier-store.ts'
-import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
+import type { MasterStoreOperations, NotifierRedisConnections } from './store/notifier-store.ts'
+import { type NotifierSettingsSync, readNotifierSettings } from './store/settings-sync.ts'
 
 export interface NotifierApiDeps {
   readonly paths: InstallPaths
@@ -56,6 +45,25 @@ export interface NotifierApiDeps {
   view(): Promise<ClusterView>
   /** Returns the store of the master in this view. Rejects if there is no master. */
   master(view: ClusterView): Promise<MasterStoreOperations>
+  /** Applies an edit to the cluster-wide settings. Throws ApiError if the result is invalid. */
+  editSettings<Result>(edit: NotifierEdit<Result>): Promise<EditedNotifierSettings<Result>>
+}
+
+/**
+ * Changes the sections in place. It runs again if another server has changed them meanwhile.
+ * @param previous the sections as they are stored
+ * @param settledNow the time without recent jumps of the clock
+ */
+export type NotifierEdit<Result> = (
+  sections: RawNotifierSections,
+  previous: string,
+  settledNow: number,
+) => Result
+
+export interface EditedNotifierSettings<Result> {
+  readonly result: Result
+  readonly settings: NotifierSettings
+  readonly view: ClusterView
 }
 
 type JsonRoute<Body> = { Body: Body & JsonFlagRequest }
@@ -66,9 +74,6 @@ const TEST_TIMEOUT_MS = 10_000
 export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
   const { paths, services, local, log } = deps
   const text = 'text/plain'
-  server.post<JsonRoute<NotifierConfigEdit>>('/v1/notifier/edit', async (request, reply) => {
-    return reply.type(text).send(formatCommandResults(request.body, await runEdit(deps, request.body)))
-  })
   server.post<{ Body: JsonFlagRequest }>('/v1/notifier/show', async (request, reply) => {
     const store = await local.store()
     const settings = await readNotifierSettings(store)
@@ -167,58 +172,6 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
 }
 
 const readProxyWarnings = (paths: InstallPaths) => listProxyWarnings(readProxyEnvironment(paths) ?? {})
-
-async function runEdit(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
-  const value = 'rule' in change ? change.rule : undefined
-  const reader = deps.local.reader()
-  const nodes = value ? await reader.agents() : []
-  const notes = value ? vetRuleValue(value, nodes) : []
-  const { result, settings, view } = await editSettings(deps, (sections, _, settledNow) =>
-    applyNotifierEdit(sections, change, Date.now(), settledNow),
-  )
-  const filter = settings.filters.find(({ name }) => change.do === 'add-filter' && name === change.name)
-  if (value) notes.push(...(await describeRule(filter?.rule ?? Object.fromEntries([value]), nodes, reader)))
-  if (filter) notes.push(...describeFilterOrder(filter, settings.filters))
-  if (view.formed) notes.push(commandResults.create('used-by-all', { servers: view.servers.length }))
-  return [result, ...notes]
-}
-
-/** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
-export async function editSettings<Result>(
-  deps: NotifierApiDeps,
-  apply: (sections: RawNotifierSections, previous: string, settledNow: number) => Result,
-): Promise<{ result: Result; settings: NotifierSettings; view: ClusterView }> {
-  const { settingsSync } = deps
-  for (;;) {
-    const store = await deps.local.store()
-    const view = await deps.view()
-    await settingsSync.sync(store, () => deps.master(view))
-    if (settingsSync.errors.length > 0)
-      throw new ApiError(apiErrors.create('mistakes', { mistakes: settingsSync.errors }))
-    try {
-      const master = await deps.master(view)
-      const { version, text } = await master.settings()
-      const sections = (text === '' ? {} : JSON.parse(text)) as RawNotifierSections
-      const result = apply(sections, text, await store.readSettledTime())
-      const { sections: valid, settings } = await validateSections(sections)
-      await master.publish(version, serializeSections(valid))
-      return { result, settings, view }
-    } catch (error) {
-      // On a concurrent change, retry from the new version.
-      if (!(error instanceof VersionConflictError)) throw error
-    }
-  }
-}
-
-/** Errors have no file or line, because the input is a command. */
-async function validateSections(sections: RawNotifierSections): ReturnType<typeof parseNotifierSections> {
-  try {
-    return await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error
-    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.issues.map(({ message }) => message) }))
-  }
-}
 
 async function sendTestNotification(deps: NotifierApiDeps, name: string): Promise<CommandResult> {
   const { paths, local, log } = deps

@@ -1,8 +1,8 @@
 import type { PlannedChange } from '../contracts/change-gate/change.ts'
-import { appendSilence, type RawNotifierSections } from '../settings/notifier/server/edits.ts'
-import { editSettings, type NotifierApiDeps } from './api.ts'
+import type { NotifierApiDeps } from './api.ts'
+import type { RawNotifierSections } from './config/silence-edits.ts'
+import { appendSilence, removeSilences, requireSilenceLimit } from './config/silence-edits.ts'
 import { buildNodeRule } from './config/silence-requests.ts'
-import { requireSilenceLimit } from './silence-api.ts'
 
 /** The name of a silence is used again, so the comment identifies the one of a change. */
 const toComment = ({ name }: PlannedChange) => `until netq change end ${name}`
@@ -20,7 +20,7 @@ export class ChangeWindowEditor {
 
   async open(change: PlannedChange, until: number): Promise<void> {
     const rule = buildNodeRule(change.nodes!, undefined, await this.deps.local.reader().agents())
-    await editSettings(this.deps, (sections, _, settledNow) => {
+    await this.deps.editSettings((sections, _, settledNow) => {
       removeSilence(sections, change)
       appendSilence(
         sections,
@@ -36,19 +36,17 @@ export class ChangeWindowEditor {
     const rule = buildNodeRule(host, undefined, await this.deps.local.reader().agents())
     const comment = `server ${server} was replaced; to remove its host: netq decommission ${host}`
     const until = Date.now() + REPLACED_SERVER_SILENCE_MS
-    await editSettings(this.deps, (sections, _, settledNow) => {
+    await this.deps.editSettings((sections, _, settledNow) => {
       appendSilence(sections, { rule, until, comment, by: 'netq' }, Date.now(), settledNow)
       requireSilenceLimit(sections)
     })
   }
 
   async close(change: PlannedChange): Promise<void> {
-    if (change.hasSilence) await editSettings(this.deps, (sections) => removeSilence(sections, change))
+    if (change.hasSilence) await this.deps.editSettings((sections) => removeSilence(sections, change))
   }
 }
 
 function removeSilence(sections: RawNotifierSections, change: PlannedChange): void {
-  sections['notifier-silences'] &&= sections['notifier-silences'].filter(
-    ({ comment }) => comment !== toComment(change),
-  )
+  removeSilences(sections, ({ comment }) => comment === toComment(change))
 }

@@ -28,24 +28,18 @@ import {
   tokenSilenceSchema,
   unsilenceSchema,
 } from '../contracts/protocol/silences.ts'
-import {
-  appendSilence,
-  applyNotifierEdit,
-  type RawNotifierSections,
-} from '../settings/notifier/server/edits.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
-import { editSettings, type NotifierApiDeps } from './api.ts'
+import type { NotifierApiDeps } from './api.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
+import type { RawNotifierSections } from './config/silence-edits.ts'
+import { appendSilence, removeSilences, requireSilenceLimit } from './config/silence-edits.ts'
 import {
   buildNodeRule,
   createRefusal,
   resolveWindow,
   selectSilencesToEnd,
 } from './config/silence-requests.ts'
-
-/** All silences travel in one message between the servers, and are matched against every event. */
-const MAX_SILENCES = 200
 
 export interface SilenceApiDeps extends NotifierApiDeps {
   resolvePerson(request: IncomingMessage): string
@@ -100,7 +94,7 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   // A plain silence must work during an upgrade. The audit log has its author in any case.
   const hasAuthor = Boolean(comment) || window.from > now || (await deps.canStoreAuthor())
   const silence = { rule, ...window, ...(comment && { comment }), ...(hasAuthor && { by }) }
-  const { result: entry } = await editSettings(deps, (sections, _, settledNow) => {
+  const { result: entry } = await deps.editSettings((sections, _, settledNow) => {
     const added = appendSilence(sections, silence, now, settledNow)
     requireSilenceLimit(sections)
     return added
@@ -118,25 +112,18 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   }
 }
 
-export function requireSilenceLimit(sections: RawNotifierSections): void {
-  if (sections['notifier-silences']!.length <= MAX_SILENCES) return
-  throw createRefusal(
-    `There can be at most ${MAX_SILENCES} silences. Cover several nodes with a pattern or a label`,
-  )
-}
-
 async function endSilences(deps: SilenceApiDeps, body: object): Promise<SilenceOutcome> {
   const request = parseRequest(unsilenceSchema, body)
   const nodes = await deps.local.reader().agents()
   const now = Date.now()
-  const { result: ended, settings } = await editSettings(deps, (sections, previous) => {
+  const { result: ended, settings } = await deps.editSettings((sections, previous) => {
     const selected = selectSilencesToEnd(listSilenceEntries(previous).map(toSilence), request, now)
     for (const silence of selected) {
       const { name } = silence
       // Finishing this week's work must not cancel the series.
       if (silence.weekly && name !== request.name && isSilenceActive(silence, now))
         skipWindow(sections, silence, now)
-      else applyNotifierEdit(sections, { do: 'del', what: 'silence', name }, now)
+      else removeSilences(sections, (entry) => entry.name === name)
     }
     return selected
   })

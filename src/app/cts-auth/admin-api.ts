@@ -32,7 +32,8 @@ import { checkClusterHealth } from '../../server/health/cluster-check.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
 import type { HttpsCertificateManager } from '../../server/pki/https-certificate-manager.ts'
 import { registerAuditSyslogRoutes } from '../../settings/audit-syslog/server/handlers.ts'
-import { CustomCheckPublisher, registerCheckInputRoutes } from '../../settings/custom-checks/section.ts'
+import { registerBlueprintRoutes } from '../../settings/blueprint/server/handlers.ts'
+import { CustomCheckPublisher, registerCustomCheckRoute } from '../../settings/custom-checks/section.ts'
 import { registerDeviceRoutes } from '../../settings/devices/server/handlers.ts'
 import { registerConfigurationRoutes } from '../../settings/framework/server/apply.ts'
 import { registerNamedSettingRoutes } from '../../settings/framework/server/named-settings.ts'
@@ -161,7 +162,8 @@ function registerSettingsRoutes(
   shutdownHooks.add('token use', () => tokenUse.flush())
   const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
-  registerCheckInputRoutes(api, settingsDeps, customChecks)
+  registerCustomCheckRoute(api, settingsDeps, customChecks)
+  registerBlueprintRoutes(api, settingsDeps)
   registerIntentRoutes(api, settingsDeps)
   registerConfigurationRoutes(api, { ...settingsDeps, audit, log })
   registerEnrollmentRoutes(api, settingsDeps)

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import { type DutyStatus, selectReportedDuties } from '../../contracts/alerts/duties.ts'
 import type { ClusterView } from '../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import type { NotifierApiDeps } from '../../notifier/api.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
 import { ChangeWindowEditor } from '../../notifier/change-windows.ts'
 import { registerSilenceRoutes, type SilenceApiDeps } from '../../notifier/silence-api.ts'
@@ -17,6 +18,8 @@ import { listOlderServers, requireProtocol } from '../../server/api/core/require
 import { runTokenChange } from '../../server/api/core/token-change.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
+import { editNotifierSettings } from '../../settings/notifier/server/editor.ts'
+import { registerNotifierEditRoute } from '../../settings/notifier/server/handlers.ts'
 import type { StoreWatcher } from '../../store/client/store-watcher.ts'
 import { requireMasterAddress } from '../notifier.ts'
 import type { ControlLoop } from './control-loop.ts'
@@ -68,7 +71,16 @@ export function createNotifierSettings(
         : createRemoteMasterStore((request) => peers.notifier(ip, request))
     return guardSettingsProtocol(masterStore, (version) => requireProtocol({ controller }, version))
   }
-  const deps = { paths, local: notifierStore, services, log, settingsSync, view, master }
+  const deps: NotifierApiDeps = {
+    paths,
+    local: notifierStore,
+    services,
+    log,
+    settingsSync,
+    view,
+    master,
+    editSettings: (edit) => editNotifierSettings(deps, edit),
+  }
   // While Redis is down there is nothing to read, and the control loop reports the outage.
   const openIfUp = () => notifierStore.store().catch(() => undefined)
   const syncSettings = async () => {
@@ -87,6 +99,7 @@ export function createNotifierSettings(
     changeWindows: new ChangeWindowEditor(deps),
     registerRoutes(api, resolvePerson) {
       registerNotifierRoutes(api, deps)
+      registerNotifierEditRoute(api, deps)
       registerSilenceRoutes(api, {
         ...deps,
         resolvePerson,

@@ -1,60 +1,26 @@
 import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../../config/yaml-validation.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { JsonFlagRequest, UploadFileRequest } from '../../contracts/protocol/local-api.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
+import type { JsonFlagRequest } from '../../contracts/protocol/local-api.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { Logger } from '../../platform/log.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  replyWithCommandResults,
-  writeSetting,
 } from '../../server/api/core/forward-to-master.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import {
-  BLUEPRINT_FIELD,
-  formatCustomChecksField,
-  readBlueprint,
-  readCustomChecks,
-} from '../../store/settings/read.ts'
+import { formatCustomChecksField, readCustomChecks } from '../../store/settings/read.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable } from '../../text/format/table.ts'
-import { type ExpectedCable, MAX_BLUEPRINT_UPLOAD_BYTES } from '../blueprint/schema.ts'
-import { parseUpload } from '../framework/server/parse-worker.ts'
+import { editSection } from '../framework/server/edit-loop.ts'
 import type { CustomCheck, CustomCheckCoverage } from './schema.ts'
 
-/** Registers the routes of `netq config ts add|show|del blueprint` and `netq config ts show checks`. */
-export function registerCheckInputRoutes(
+/** Registers the route of `netq config ts show checks`. */
+export function registerCustomCheckRoute(
   server: FastifyInstance,
   deps: MasterForwardDeps,
   publisher: CustomCheckPublisher,
 ): void {
-  const bodyLimit = MAX_BLUEPRINT_UPLOAD_BYTES
-  server.post<{ Body: UploadFileRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
-    const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.body ?? {})
-    const text = JSON.stringify(cables)
-    if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
-    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
-    const result = commandResults.create('blueprint-added', { cables: cables.length })
-    const skipped =
-      skippedPorts > 0 ? [commandResults.create('blueprint-ports-skipped', { ports: skippedPorts })] : []
-    const warned = warnings.map((warning) => commandResults.create('blueprint-warning', { warning }))
-    return replyWithCommandResults(reply, request.body, result, ...skipped, ...warned)
-  })
-  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
-    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
-    return replyWithCommandResults(reply, request.body, commandResults.create('blueprint-deleted'))
-  })
-  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/show', async (request, reply) => {
-    const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
-    return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({ links: cables.map(toLinkJson) }),
-      text: () => formatBlueprint(cables),
-    })
-  })
   server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
     const checks = await readCustomChecks(await openLocalStore(deps))
     const { mistakes, warnings } = publisher
@@ -105,7 +71,7 @@ export class CustomCheckPublisher {
     const name = formatCustomChecksField(this.deps.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
     if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return Infinity
-    await writeSetting(this.deps, 'named', { do: 'set-basis', name, text })
+    await editSection(this.deps, ({ write }) => write('named', { do: 'set-basis', name, text }))
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
     for (const line of (await this.readCoverage(checks)).flatMap(listProblems)) this.log.warning(line)
     return Infinity
@@ -126,20 +92,6 @@ export class CustomCheckPublisher {
       this.warnings = this.source.warnings
     }
   }
-}
-
-const toLinkJson = ([node, port, peer, peerPort, options]: ExpectedCable) => [
-  { node, interface: port, ...(options && { ptm: options }) },
-  { node: peer, interface: peerPort },
-]
-
-function formatBlueprint(cables: readonly ExpectedCable[]): string {
-  if (cables.length === 0)
-    return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
-  const heads = ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface']
-  if (cables.some(([, , , , options]) => options)) heads.push('PTM Options')
-  const rows = cables.map((cable) => heads.map((_, i) => cable[i] ?? ''))
-  return formatTable(heads, rows)
 }
 
 const listProblems = ({ name, problems }: CustomCheckCoverage): string[] =>

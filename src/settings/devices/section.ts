@@ -80,6 +80,7 @@ export const credentialsSection: Section<CredentialEntry> = {
   key: 'credentials',
   noun: 'credential',
   summary: 'The logins with which devices are polled.',
+  hash: 'credentials',
   schema: z.record(
     objectNameSchema,
     z.discriminatedUnion(
@@ -89,7 +90,7 @@ export const credentialsSection: Section<CredentialEntry> = {
     ),
   ),
   maxObjects: MAX_CREDENTIALS,
-  read: ({ credentials }) =>
+  read: (credentials) =>
     mapObjects(parseRecords<Credential>(credentials), ({ login }) => toCredentialEntry(login)),
   normalize: (entry) => toCredentialEntry(toLogin(entry)),
   isSecret: (key, { type }) => listLoginFields(type).some((field) => field.key === key && field.isSecret),
@@ -211,12 +212,13 @@ export const devicesSection: Section<Entry> = {
   key: 'devices',
   noun: 'device',
   summary: 'The switches and routers without an agent, by hostname.',
+  hash: 'devices',
   schema: z.record(
     z.string().regex(DEVICE_NAME_PATTERN, 'the name must be a lowercase hostname'),
     deviceEntrySchema,
   ),
   maxObjects: MAX_DEVICES,
-  read: ({ devices }) =>
+  read: (devices) =>
     mapObjects(parseRecords<Device>(devices), ({ address, credential, driver, port, fingerprint, ...jump }) =>
       omitEmpty({ address, credential, driver, port, fingerprint, ...toJumpEntry(jump) }),
     ),
@@ -231,7 +233,7 @@ export const devicesSection: Section<Entry> = {
 
 /** Lists the devices whose record a request writes: those that it changes, and those that it holds. */
 function planDevices(context: PlanContext): (Omit<Device, 'created' | 'driver'> & Custody)[] {
-  const stored = parseRecords<Device>(context.stored.devices)
+  const stored = parseRecords<Device>(context.stored(devicesSection))
   const changed = new Set(context.listChanged(devicesSection))
   const replaced = new Set(context.listChanged(credentialsSection))
   return [...context.after(devicesSection)].flatMap(([name, entry]) => {
@@ -246,12 +248,16 @@ export const listHeldDevices = (context: PlanContext): HeldDevice[] =>
     .filter(({ isHeld }) => isHeld)
     .map(toHeldDevice)
 
+/** Pollers notice a change by a later time, and the servers' clocks may differ. */
+export const chooseLaterTime = (now: number, records: readonly (NamedSettingRecord | undefined)[]): number =>
+  records.reduce((latest, record) => Math.max(latest, (record?.created ?? 0) + 1), now)
+
 function writeDevices(context: PlanContext): FunctionCall[] {
   const { stored, after, listChanged, by, now } = context
-  // Pollers notice a change by a later time, and the servers' clocks may differ.
-  const created = [stored.credentials, stored.devices]
-    .flatMap((hash) => [...parseRecords<NamedSettingRecord>(hash).values()])
-    .reduce((latest, record) => Math.max(latest, record.created + 1), now)
+  const records = [credentialsSection, devicesSection].flatMap((section) => [
+    ...parseRecords<NamedSettingRecord>(stored(section)).values(),
+  ])
+  const created = chooseLaterTime(now, records)
   const credentials = listChanged(credentialsSection).map((name): FunctionCall => {
     const entry = after(credentialsSection).get(name)
     if (!entry) return ['netq_del_credential', name, 'unused']

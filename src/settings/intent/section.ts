@@ -1,18 +1,20 @@
 import { z } from 'zod'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { readIntent } from '../../store/settings/read.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 import { devicesSection } from '../devices/section.ts'
 import { objectNameSchema } from '../framework/server/field-schemas.ts'
+import type { EditContext, StoredHash } from '../framework/server/section.ts'
 import {
   type Fields,
   omitEmpty,
   type PlanContext,
-  refuse,
   type Section,
   toRecordCall,
 } from '../framework/server/section.ts'
-import type { StoredConfiguration } from '../framework/server/stored-configuration.ts'
 import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from './schema.ts'
 import { intentRuleSchema, listPortDoubts } from './server/intent-file.ts'
 
@@ -29,7 +31,7 @@ const toFields = ({
 }: Omit<IntentRule, 'name'>): Fields =>
   omitEmpty({ from: toItems(sources), [kind]: toItems(targets), vrf, protocol, port: toItems(ports), probe })
 
-const readRules = ({ intent }: StoredConfiguration) => JSON.parse(intent.rules ?? '[]') as IntentRule[]
+const readRules = (hash: StoredHash) => JSON.parse(hash.rules ?? '[]') as IntentRule[]
 
 /** Neither a glob, a selector nor an address. */
 const HOSTNAME_PATTERN = /^(?![\d.]+$)[\w.-]+$/
@@ -53,9 +55,10 @@ export const intentSection: Section<Fields> = {
   key: 'intent',
   noun: 'rule',
   summary: 'What must reach what, what never may, and which addresses are anycast.',
+  hash: 'intent',
   schema: z.record(objectNameSchema, intentRuleSchema),
   maxObjects: MAX_INTENT_RULES,
-  read: (stored) => new Map(readRules(stored).map((rule) => [rule.name, toFields(rule)])),
+  read: (hash) => new Map(readRules(hash).map((rule) => [rule.name, toFields(rule)])),
   normalize: (value) => toFields(intentRuleSchema.parse(value)),
   findMistake: (written, name) =>
     name === 'rules' && isJsonObject(written) && Object.values(written).some(isJsonObject)
@@ -64,14 +67,36 @@ export const intentSection: Section<Fields> = {
   listDoubts: (written) => listPortDoubts(written).map((doubt) => ['port', doubt]),
   listWarnings: warnOfUnknownNodes,
   write({ stored, after, listChanged, now }) {
-    // A rule that has not changed keeps its time, and so its availability.
-    const kept = new Map(readRules(stored).map((rule) => [rule.name, rule]))
+    const previous = readRules(stored(intentSection))
+    const kept = new Map(previous.map((rule) => [rule.name, omitStartTime(rule)]))
     for (const name of listChanged(intentSection)) kept.delete(name)
     const rules = [...after(intentSection)].map(
-      ([name, value]) => kept.get(name) ?? { name, ...intentRuleSchema.parse(value), since: now },
+      ([name, value]) => kept.get(name) ?? { name, ...intentRuleSchema.parse(value) },
     )
-    if (JSON.stringify(rules.map(omitStartTime)).length > MAX_CHECK_INPUT_CHARS)
-      refuse('the intent is too large: replace long lists with labels or prefixes')
-    return [toRecordCall('intent', 'rules', rules.length > 0 ? rules : undefined)]
+    return [toRecordCall('intent', 'rules', rules.length > 0 ? dateRules(rules, previous, now) : undefined)]
   },
+}
+
+/**
+ * Adds the start times. A rule that has not changed keeps its time, and so its availability.
+ * @throws ApiError if the rules are too large to store
+ */
+function dateRules(rules: readonly IntentRule[], previous: readonly IntentRule[], now: number): IntentRule[] {
+  if (JSON.stringify(rules).length > MAX_CHECK_INPUT_CHARS)
+    throw new ApiError(apiErrors.create('large-intent'))
+  const known = new Map(previous.map((rule) => [JSON.stringify(omitStartTime(rule)), rule]))
+  return rules.map((rule) => known.get(JSON.stringify(rule)) ?? { ...rule, since: now })
+}
+
+/** Replaces all rules. None deletes the intent. */
+export async function replaceIntent(
+  { openStore, requireProtocol, write }: EditContext,
+  rules: readonly IntentRule[],
+): Promise<void> {
+  if (rules.length === 0) return void (await write('intent', { text: '' }))
+  // An older server would take such a rule for a ping, or for all packets.
+  if (rules.some(({ protocol, probe }) => protocol ?? probe)) await requireProtocol(PROTOCOL_VERSIONS.flows)
+  const dated = JSON.stringify(dateRules(rules, await readIntent(await openStore()), Date.now()))
+  // The master's size limit also counts the start times, which are optional.
+  await write('intent', { text: dated.length > MAX_CHECK_INPUT_CHARS ? JSON.stringify(rules) : dated })
 }

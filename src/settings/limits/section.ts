@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { CONFIGURABLE_SETTINGS, type FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
-import type { ScalarSetting } from '../framework/scalar-setting.ts'
-import { describeChoice } from '../framework/server/field-schemas.ts'
-import type { Objects, PlanContext, Section } from '../framework/server/section.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
 import {
   historyTableNames,
   LIMIT_DEFINITIONS,
@@ -14,32 +14,6 @@ import {
   toLimitCliName,
   toLimitHashField,
 } from './schema.ts'
-
-const describeSetting = ({ commands }: ScalarSetting): string =>
-  'set' in commands ? commands.set : Object.values(commands.byValue)[0]!.summary
-
-export const settingsSection: Section<string> = {
-  key: 'settings',
-  noun: 'setting',
-  summary: 'Probes, flow learning, passive loss detection, and how alerts are sent.',
-  schema: z.strictObject(
-    Object.fromEntries(
-      CONFIGURABLE_SETTINGS.map((setting) => [
-        setting.name,
-        describeChoice(setting.name, setting.values).describe(describeSetting(setting)).optional(),
-      ]),
-    ),
-  ),
-  read: ({ cluster }) =>
-    new Map(CONFIGURABLE_SETTINGS.map((one) => [one.name, cluster[one.wire.field] ?? one.default])),
-  complete(objects, before) {
-    for (const [name, value] of before) if (!objects.has(name)) objects.set(name, value)
-  },
-  write: ({ after, listChanged }) =>
-    CONFIGURABLE_SETTINGS.filter(({ name }) => listChanged(settingsSection).includes(name)).map(
-      ({ name, wire }) => [wire.redisFunction, after(settingsSection).get(name)!],
-    ),
-}
 
 const LIMITS: readonly LimitEdit[] = [
   // An API token may apply a file, and must not shorten the record of what it did.
@@ -76,6 +50,7 @@ export const limitsSection: Section<number> = {
   key: 'limits',
   noun: 'limit',
   summary: 'The limits and retention periods that replace a default.',
+  hash: 'limits',
   schema: z.strictObject(
     Object.fromEntries(
       LIMITS.map((limit) => [
@@ -84,7 +59,7 @@ export const limitsSection: Section<number> = {
       ]),
     ),
   ),
-  read: ({ limits }) =>
+  read: (limits) =>
     new Map(
       LIMITS.filter((limit) => toLimitHashField(limit) in limits).map((limit) => [
         toLimitKey(limit),
@@ -107,4 +82,31 @@ function writeLimits({ before, after, listChanged }: PlanContext): FunctionCall[
   if (resolveAmount(after(limitsSection), { name: 'past-days' }) >= days) return calls
   // Stores audit-days unless it exists. netq_limit does that too, but not in the library of release 0.4.0.
   return [['netq_token', 'audit-state', 'replace', 'min-days', String(days), ''], ...calls]
+}
+
+/** Validates the request of `netq config ts set limit`. Throws ApiError if it is invalid. */
+export function parseLimitEdit(request: { name?: unknown; amount?: unknown; table?: unknown }): LimitEdit {
+  const name = limitNames.find((known) => known === request.name)
+  if (name === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
+  const { data: amount, error } = amountSchema.optional().safeParse(request.amount)
+  if (error) throw new ApiError(apiErrors.create('bad-limit'))
+  return {
+    name,
+    ...(amount !== undefined && { amount }),
+    ...(request.table !== undefined && { table: requireLimitTable(name, request.table) }),
+  }
+}
+
+/** Throws ApiError if the limit cannot be set per table, or the table does not exist. */
+function requireLimitTable(limit: LimitName, requested: unknown): string {
+  const table = historyTableNames.find((item) => item === requested)
+  if (table === undefined || !PER_TABLE_LIMITS.some((item) => item === limit))
+    throw new ApiError(apiErrors.create('no-limit-of-table', { known: [...PER_TABLE_LIMITS] }))
+  return table
+}
+
+/** Overrides a limit or, without an amount, restores its default. */
+export async function setLimit({ requireProtocol, write }: EditContext, edit: LimitEdit): Promise<void> {
+  if (edit.name === 'audit-days') await requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
+  await write('limit', edit)
 }

@@ -8,6 +8,7 @@ import { findRuleProblem } from '../../notifier/config/rule-problems.ts'
 import { notifierFileSchema } from '../../notifier/config/schema.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'
 import { isSecretReference } from '../framework/configuration.ts'
+import type { StoredHash } from '../framework/server/section.ts'
 import {
   type Fields,
   omitEmpty,
@@ -16,7 +17,6 @@ import {
   refuse,
   type Section,
 } from '../framework/server/section.ts'
-import type { StoredConfiguration } from '../framework/server/stored-configuration.ts'
 
 const { shape } = notifierFileSchema(z)
 const MAX_ENTRIES = 1000
@@ -24,11 +24,11 @@ const MAX_ENTRIES = 1000
 const MESSAGE_KEYS = ['severity', 'corrections', 'tag', 'from', 'to']
 const DEFAULT_FILTER = { name: 'default', output: ['ALL'] }
 
-const readSections = ({ settings }: StoredConfiguration) => JSON.parse(settings.text || '{}') as Fields
+const readSections = (hash: StoredHash) => JSON.parse(hash.text || '{}') as Fields
 
-const readEntries = (stored: StoredConfiguration, key: NotifierSection): Map<string, Fields> =>
+const readEntries = (hash: StoredHash, key: NotifierSection): Map<string, Fields> =>
   new Map(
-    ((readSections(stored)[key] ?? []) as Fields[]).map((entry) => [String(entry.name), omitEmpty(entry)]),
+    ((readSections(hash)[key] ?? []) as Fields[]).map((entry) => [String(entry.name), omitEmpty(entry)]),
   )
 
 const hasProxyPassword = (proxy: unknown): boolean => String(proxy).includes('@') || isSecretReference(proxy)
@@ -37,22 +37,25 @@ async function writeNotifier({ stored, after, listChanged }: PlanContext): Promi
   const replace = (section: Section, key: NotifierSection, value: unknown) =>
     listChanged(section).length > 0 && { [key]: after(section).size > 0 ? value : undefined }
   const edited = {
-    ...readSections(stored),
+    ...readSections(stored(notifierSection)),
     ...replace(notifierSection, 'netq-notifier', Object.fromEntries(after(notifierSection))),
     ...replace(channelsSection, 'notifier-integrations', [...after(channelsSection).values()]),
     ...replace(filtersSection, 'notifier-filters', [...after(filtersSection).values()]),
   }
   const { sections, settings } = await parseNotifierSections(JSON.stringify(edited), 'the notifier settings')
   const receivers = listReceivers(settings).map(({ name }) => name)
-  return [['netq_settings', stored.settings.version ?? '0', serializeSections(sections), ...receivers]]
+  return [
+    ['netq_settings', stored(notifierSection).version ?? '0', serializeSections(sections), ...receivers],
+  ]
 }
 
 export const notifierSection: Section = {
   key: 'notifier',
   noun: 'setting',
   summary: 'What all channels share: the links to the console, a proxy, and a syslog server.',
+  hash: 'settings',
   schema: shape['netq-notifier'].unwrap().unwrap(),
-  read: (stored) => new Map(Object.entries(readSections(stored)['netq-notifier'] ?? {})),
+  read: (hash) => new Map(Object.entries(readSections(hash)['netq-notifier'] ?? {})),
   isSecret: (_, value) => hasProxyPassword(value),
   write: writeNotifier,
 }
@@ -64,9 +67,10 @@ export const channelsSection: Section<Fields> = {
   key: 'channels',
   noun: 'channel',
   summary: 'Where notifications go.',
+  hash: 'settings',
   schema: shape['notifier-integrations'].unwrap().unwrap(),
   maxObjects: MAX_ENTRIES,
-  read: (stored) => readEntries(stored, 'notifier-integrations'),
+  read: (hash) => readEntries(hash, 'notifier-integrations'),
   async normalize(entry, name) {
     const problem = splitMailServer({ ...entry })
     if (problem) refuse(problem)
@@ -101,10 +105,11 @@ export const filtersSection: Section<Fields> = {
   key: 'filters',
   noun: 'filter',
   summary: 'Which notifications go to which channels. The first filter that matches decides.',
+  hash: 'settings',
   schema: shape['notifier-filters'].unwrap().unwrap(),
   maxObjects: MAX_ENTRIES,
   isOrdered: true,
-  read: (stored) => addDefaultFilter(readEntries(stored, 'notifier-filters')),
+  read: (hash) => addDefaultFilter(readEntries(hash, 'notifier-filters')),
   normalize: omitEmpty,
   complete: addDefaultFilter,
   listProblems({ after }) {

@@ -2,11 +2,21 @@ import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
 import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import type { CommandResult } from '../../contracts/messages/command-results.ts'
+import { commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { readNamedRecords } from '../../store/settings/read.ts'
 import { formatDuration } from '../../text/format/duration.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { devicesSection } from '../devices/section.ts'
+import { buildAddEdit } from '../framework/registry.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
+import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
+import type { EditContext } from '../framework/server/section.ts'
 import {
+  EditConflictError,
   omitEmpty,
   type PlanContext,
   type Problem,
@@ -16,8 +26,9 @@ import {
   toRecordCall,
 } from '../framework/server/section.ts'
 import { channelsSection } from '../notifier/section.ts'
-import { withDefaultRules } from './defaults.ts'
-import { createRule, requireThresholdEvent } from './edit.ts'
+import { findDefaultRule, withDefaultRules } from './defaults.ts'
+import type { ThresholdRequest } from './edit.ts'
+import { changeRule, createRule, rejectRule, requireThresholdEvent } from './edit.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'
 import { MAX_RULE_CHANNELS, type ThresholdRule, thresholdSetting } from './schema.ts'
 
@@ -71,11 +82,11 @@ export const thresholdsSection: Section<Entry> = {
   key: 'thresholds',
   noun: 'threshold',
   summary: 'Alerts on counters, resources and sensors. Deleting a default rule resets it.',
+  hash: thresholdSetting.key,
   schema: z.record(objectNameSchema, entrySchema),
   maxObjects: thresholdSetting.maxRecords,
   builtInCount: DEFAULTS.size,
-  read: ({ thresholds }) =>
-    toEntries(withDefaultRules([...parseRecords<ThresholdRule>(thresholds).values()])),
+  read: (thresholds) => toEntries(withDefaultRules([...parseRecords<ThresholdRule>(thresholds).values()])),
   normalize: (entry, name, context) => toEntry(toRule(entry, name, context)),
   complete(objects) {
     for (const [name, entry] of DEFAULTS) if (!objects.has(name)) objects.set(name, entry)
@@ -90,7 +101,7 @@ export const thresholdsSection: Section<Entry> = {
     )
   },
   write(context) {
-    const stored = parseRecords<ThresholdRule>(context.stored.thresholds)
+    const stored = parseRecords<ThresholdRule>(context.stored(thresholdsSection))
     return context.listChanged(thresholdsSection).map((name) => {
       const entry = context.after(thresholdsSection).get(name)
       const { suppressedAt, suppressedUntil = 0 } = stored.get(name) ?? {}
@@ -100,4 +111,68 @@ export const thresholdsSection: Section<Entry> = {
       return toRecordCall(thresholdSetting.key, name, rule)
     })
   },
+}
+
+/** What the commands validate a rule against. */
+interface RuleContext {
+  readonly stored: readonly ThresholdRule[]
+  readonly hasDevices: boolean
+}
+
+async function readRuleContext({ openStore }: EditContext): Promise<RuleContext> {
+  const store = await openStore()
+  const deviceCount = await store.redis.hlen(store.keys.devices)
+  return { stored: await readNamedRecords(store, thresholdSetting), hasDevices: deviceCount > 0 }
+}
+
+/** Adds a rule. Without a name, it gets the next number of its event. */
+export async function addRule(
+  context: EditContext,
+  request: ThresholdRequest,
+  by: string,
+): Promise<ThresholdRule> {
+  const { stored, hasDevices } = await readRuleContext(context)
+  const event = requireThresholdEvent(request.eventId ?? rejectRule('Give an event_id or a tca_id'))
+  const numbers = stored.map(({ name }) =>
+    Number(new RegExp(`^${event.id}_(\\d{1,9})$`).exec(name)?.[1] ?? 0),
+  )
+  // This searches the master for a free number, since the local replica may not have the latest rules.
+  for (let number = Math.max(0, ...numbers) + 1; ; number++) {
+    const name = request.name ?? `${event.id}_${number}`
+    const rule = createRule({ name, created: Date.now(), by }, event, request, hasDevices)
+    const { outcome } = findDefaultRule(name)
+      ? { outcome: 'TAKEN' }
+      : await context.write('named', buildAddEdit(thresholdSetting, rule))
+    if (outcome === 'OK') return rule
+    if (outcome !== 'TAKEN') throw new ApiError(apiErrors.create('many-tcas'))
+    if (request.name !== undefined) throw new ApiError(apiErrors.create('tca-taken', { name }))
+  }
+}
+
+/** Changes the options that the request has, in a stored or a default rule. */
+export async function updateRule(
+  context: EditContext,
+  name: string,
+  request: ThresholdRequest,
+  by: string,
+): Promise<ThresholdRule> {
+  const { stored, hasDevices } = await readRuleContext(context)
+  const previous = stored.find((rule) => rule.name === name)
+  const current = previous ?? findDefaultRule(name)
+  if (!current) throw new ApiError(apiErrors.create('no-tca', { name: truncatePrintable(name) }))
+  const { tcaId, json, ...options } = request
+  if (Object.keys(options).length === 0) rejectRule('Give an option to change, such as: threshold <value>')
+  const now = Date.now()
+  const rule = changeRule(previous ?? { ...current, created: now, by }, options, now, hasDevices)
+  if (await replaceRecord(context, thresholdSetting, rule, previous)) return rule
+  throw new EditConflictError(apiErrors.create('tca-changed', { name }))
+}
+
+/** Deletes a rule, or resets a default one. */
+export async function deleteRule(context: EditContext, name: string): Promise<CommandResult> {
+  await context.requireProtocol(PROTOCOL_VERSIONS.alerts)
+  const isDefault = findDefaultRule(name) !== undefined
+  if (!(await deleteRecord(context, thresholdSetting, name)))
+    throw new ApiError(apiErrors.create(isDefault ? 'default-tca' : 'no-tca', { name }))
+  return commandResults.create(isDefault ? 'tca-reset' : 'tca-deleted', { name })
 }

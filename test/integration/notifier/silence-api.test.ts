@@ -20,6 +20,8 @@ import { SettingsCache } from '../../../src/notifier/store/settings-cache.ts'
 import { NotifierSettingsSync, readNotifierSettings } from '../../../src/notifier/store/settings-sync.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
+import { editNotifierSettings } from '../../../src/settings/notifier/server/editor.ts'
+import { registerNotifierEditRoute } from '../../../src/settings/notifier/server/handlers.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import { compileGlob, convertGlobToRegex } from '../../../src/text/parse/glob.ts'
@@ -64,11 +66,13 @@ beforeAll(async () => {
         createLocalMasterStore(store, async () => {}),
         requireProtocol,
       ),
+    editSettings: (edit) => editNotifierSettings(deps, edit),
     resolvePerson: () => 'root',
     canStoreAuthor: async () => protocol >= PROTOCOL_VERSIONS.maintenance,
   } as never
   api = Fastify().setErrorHandler((error: Error, _, reply) => reply.send(`Refused: ${error.message}`))
   registerNotifierRoutes(api, deps)
+  registerNotifierEditRoute(api, deps)
   registerSilenceRoutes(api, deps)
 })
 afterAll(async () => {

@@ -23,12 +23,14 @@ import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
 import { registerAuditSyslogRoutes } from '../../../src/settings/audit-syslog/server/handlers.ts'
-import { registerCheckInputRoutes } from '../../../src/settings/custom-checks/section.ts'
+import { registerBlueprintRoutes } from '../../../src/settings/blueprint/server/handlers.ts'
+import { registerCustomCheckRoute } from '../../../src/settings/custom-checks/section.ts'
 import { registerDeviceRoutes } from '../../../src/settings/devices/server/handlers.ts'
 import { registerNamedSettingRoutes } from '../../../src/settings/framework/server/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../../src/settings/framework/server/scalar-settings.ts'
 import { registerIntentRoutes } from '../../../src/settings/intent/server/handlers.ts'
 import { registerLimitRoutes } from '../../../src/settings/limits/server/handlers.ts'
+import { registerNotifierEditRoute } from '../../../src/settings/notifier/server/handlers.ts'
 import { registerSiteRoutes } from '../../../src/settings/sites/server/handlers.ts'
 import { registerSsoSettingRoutes } from '../../../src/settings/sso/server/handlers.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -102,9 +104,11 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
   for (const addRoutes of [
     ...modules,
+    registerNotifierEditRoute,
     registerSilenceRoutes,
     registerChangeGateRoutes,
     registerIntentRoutes,
+    registerBlueprintRoutes,
     registerSiteRoutes,
     registerDeviceRoutes,
     registerLimitRoutes,
@@ -117,7 +121,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   ])
     addRoutes(api, parts)
   const readCoverage = async () => [{ name: 'mtu', hosts: 1, rows: 0, complete: true, problems: MISTAKES }]
-  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES, warnings: MISTAKES, readCoverage } as never)
+  registerCustomCheckRoute(api, parts, { mistakes: MISTAKES, warnings: MISTAKES, readCoverage } as never)
   const details = { subject: 'CN=a', issuer: 'CN=b', names: ['a'], fingerprint: 'AB' }
   const installed = { details: { ...details, validFrom: now, validUntil: now }, problem: 'truncated' }
   registerCertificateRoutes(api, { paths, httpsCertificates: { installed } as never })

@@ -12,8 +12,7 @@ import type {
   SettingKind,
   SettingWriteResult,
 } from '../../../contracts/protocol/setting-writes.ts'
-import type { ScalarSetting } from '../../../settings/framework/scalar-setting.ts'
-import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../settings/framework/scalar-settings.ts'
+import { SCALAR_SETTINGS } from '../../../settings/framework/scalar-settings.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
@@ -33,7 +32,7 @@ export interface MasterForwardDeps extends MasterWriteDeps, Pick<AdminCommandDep
   view(): Promise<ClusterView>
 }
 
-/** Changes a setting on the current master. Throws ApiError if there is none. */
+/** Sends a write to the current master. Throws ApiError if there is none. Settings use `editSection`. */
 export async function writeSetting<K extends SettingKind>(
   deps: MasterForwardDeps,
   kind: K,
@@ -44,16 +43,6 @@ export async function writeSetting<K extends SettingKind>(
   const master = shown ?? findWritableServer(await pollForMaster(deps))?.ip
   if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   return writeSettingOnMaster(deps, master, kind, edit)
-}
-
-/** Stores the value of a scalar setting on the current master. Throws ApiError if there is none. */
-export async function writeScalarSetting<V extends string>(
-  deps: MasterForwardDeps,
-  setting: ScalarSetting<V, ScalarSettingName>,
-  value: NoInfer<V>,
-): Promise<void> {
-  await writeSetting(deps, setting.name, setting.wire.toPeerRequest(value))
-  if (setting.wakesControlLoop) deps.controller.wakeUp()
 }
 
 /** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */

@@ -1,38 +1,30 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { type AuditSyslog, auditSyslogSchema } from '../../../contracts/protocol/audit.ts'
+import type { AuditSyslog } from '../../../contracts/protocol/audit.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
-import { isUnicastAddress } from '../../../platform/net/unicast.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-  writeSetting,
 } from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { readUnforwarded } from '../../../server/audit/syslog-forwarder.ts'
 import { readAuditState } from '../../../store/read/audit-log.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
+import { editSection } from '../../framework/server/edit-loop.ts'
+import { deleteAuditSyslog, setAuditSyslog } from '../section.ts'
 
 /** Registers the routes of `netq config ts set|del|show audit-syslog`. */
 export function registerAuditSyslogRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/set', async ({ body }, reply) => {
-    const syslog = parseAuditSyslog(body)
-    await requireProtocol(deps, PROTOCOL_VERSIONS.accessControl)
-    await writeSetting(deps, 'audit', { do: 'forward', syslog })
+    const syslog = await editSection(deps, (context) => setAuditSyslog(context, body))
     const result = commandResults.create('audit-syslog-set', { server: formatUrl(syslog) })
     return replyWithCommandResults(reply, body, result)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/delete', async ({ body }, reply) => {
-    const { syslog } = await readAuditState(await openLocalStore(deps))
-    if (!syslog) throw new ApiError(apiErrors.create('no-audit-syslog'))
-    await writeSetting(deps, 'audit', { do: 'forward', syslog: null })
+    await editSection(deps, deleteAuditSyslog)
     return replyWithCommandResults(reply, body, commandResults.create('audit-syslog-deleted'))
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/show', async ({ body }, reply) => {
@@ -88,20 +80,3 @@ function formatForwarding(forwarding: AuditForwarding | undefined): string {
 }
 
 const formatUrl = ({ protocol, host, port }: AuditSyslog) => `${protocol}://${formatEndpoint(host, port)}`
-
-function parseAuditSyslog(body: unknown): AuditSyslog {
-  const reject = (problem: string) => new ApiError(apiErrors.create('bad-audit-syslog', { problem }))
-  const { data, error } = auditSyslogSchema.safeParse(body)
-  if (!data) throw reject(`${error.issues[0]!.path.join('.') || 'request'}: ${error.issues[0]!.message}`)
-  if (!isUnicastAddress(data.host)) throw reject(`${data.host} is not a unicast address`)
-  if (data.protocol !== 'tls') {
-    if (data.ca === undefined && data.serverName === undefined) return data
-    throw reject('ca and server-name require protocol tls')
-  }
-  if (data.ca === undefined)
-    throw reject("protocol tls requires ca <file>, with the certificate of the server's CA")
-  const certificates = parseCertificates(data.ca)
-  if (!certificates) throw reject('the CA file must contain valid certificates in PEM format')
-  // Only the certificates are stored, even if the file also has a private key.
-  return { ...data, ca: certificates.join('') }
-}

@@ -9,10 +9,11 @@ import { callDaemon } from '../../../http/client/rpc-client.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { openLocalStore, writeSetting } from '../../../server/api/core/forward-to-master.ts'
+import { openLocalStore } from '../../../server/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
+import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
 import type { Credential } from '../credential.ts'
 import { isTokenDevice } from '../device-hold.ts'
@@ -20,6 +21,7 @@ import { DRIVERS, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
 import type { Profiles } from '../profile.ts'
 import { type Device, type DeviceEndpoint, formatDeviceAddress, MAX_DEVICES } from '../schema.ts'
+import { chooseLaterTime } from '../section.ts'
 import {
   chooseDriver,
   type DeviceEntry,
@@ -27,6 +29,7 @@ import {
   parseDeviceEntry,
   toDeviceName,
 } from './device-entry.ts'
+import { CHANGED_MEANWHILE } from './edits.ts'
 import { type JumpFields, parseJumpFields } from './jump-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
@@ -69,9 +72,6 @@ interface StoredState {
 }
 
 const POLLER_MARGIN_MS = 5000
-
-export const CHANGED_MEANWHILE =
-  'the device has just been changed, or this server lags behind the master. Try again'
 
 const describeUsedAddress = (address: string, other: string) =>
   `${address} is already the device ${other}. To rename it, first run \`netq del device ${other}\``
@@ -230,8 +230,7 @@ export class DeviceAdder {
         : 'its system name is unknown'
       return { problem: `the device needs a name, because ${cause}. Give it one` }
     }
-    // Pollers notice a change by a later time, and the servers' clocks may differ.
-    const created = Math.max(Date.now(), credential.created + 1, (previous?.created ?? 0) + 1)
+    const created = chooseLaterTime(Date.now(), [credential, previous])
     const { fingerprint, jumpFingerprint } = test
     const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
     // An older poller would connect directly.
@@ -240,7 +239,7 @@ export class DeviceAdder {
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.
     const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const
-    const { outcome, others } = await writeSetting(this.deps, 'devices', edit)
+    const { outcome, others } = await editSection(this.deps, ({ write }) => write('devices', edit))
     if (outcome === 'ADDED' || outcome === 'UPDATED') return { name, isUpdate: outcome === 'UPDATED' }
     if (outcome === 'AGENT') return { problem: describeAgentName(name) }
     if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, others[0] ?? '') }

@@ -13,9 +13,10 @@ export const profilesSection: Section<Profile> = {
   key: 'profiles',
   noun: 'profile',
   summary: "Where a make's MIBs have its sensors, CPU, memory, BGP sessions and neighbors.",
+  hash: 'profiles',
   schema: z.record(objectNameSchema, profileSchema),
   maxObjects: MAX_PROFILES,
-  read: ({ profiles }) => mapObjects(parseRecords<StoredProfile>(profiles), ({ profile }) => profile),
+  read: (profiles) => mapObjects(parseRecords<StoredProfile>(profiles), ({ profile }) => profile),
   listProblems: ({ isAdministrator, listChanged, after }) =>
     listChanged(profilesSection)
       .filter((name) => !isAdministrator && after(profilesSection).has(name))

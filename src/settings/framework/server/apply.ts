@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { AuditActor } from '../../../contracts/events/audit.ts'
@@ -7,12 +6,7 @@ import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { Logger } from '../../../platform/log.ts'
-import {
-  openLocalStore,
-  replyFromLocalStore,
-  writeSetting,
-} from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+import { openLocalStore, replyFromLocalStore } from '../../../server/api/core/forward-to-master.ts'
 import { requireTokenScope, runTokenChange } from '../../../server/api/core/token-change.ts'
 import { APPLIED_CHANGE_ACTION, describeAppliedChanges } from '../../../server/audit/applied-changes.ts'
 import type { AuditRecorder } from '../../../server/audit/recorder.ts'
@@ -29,15 +23,17 @@ import {
   MAX_CONFIGURATION_BYTES,
   TOKEN_CONFIGURATION_PATH,
 } from '../configuration.ts'
+import { editSection } from './edit-loop.ts'
 import type { SettingsDeps } from './named-settings.ts'
 import { parseInWorker, rejectMistakes } from './parse-worker.ts'
 import type { ConfigurationPlan } from './plan.ts'
-import type { PlanInputs } from './section.ts'
-import { readStoredConfiguration, type StoredConfiguration } from './stored-configuration.ts'
+import type { EditContext, PlanInputs, StoredConfiguration } from './section.ts'
+import { EditConflictError } from './section.ts'
+import { readStoredConfiguration } from './stored-configuration.ts'
 import type { ConfigurationTask } from './tasks.ts'
 
+/** Fewer than a command has, because planning a large file takes seconds. */
 const MAX_ATTEMPTS = 5
-const MAX_RETRY_DELAY_MS = 200
 const MAX_SECRETS = 10_000
 
 interface ConfigurationDeps extends SettingsDeps {
@@ -83,14 +79,12 @@ const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
 /** Registers `netq export` and `netq apply`, for the CLI, the console and the REST API. */
 export function registerConfigurationRoutes(server: FastifyInstance, deps: ConfigurationDeps): void {
   const options = { bodyLimit: 2 * MAX_CONFIGURATION_BYTES }
-  // In a queue, this server's requests do not conflict with each other.
-  let queue: Promise<unknown> = Promise.resolve()
   const apply = (request: ApplyRequest, user: string, actor: AuditActor, isAdministrator: boolean) => {
-    const result = queue.then(() =>
-      applyRequest(deps, request, { by: `${user} on ${deps.self}`, isAdministrator }, actor),
-    )
-    queue = result.catch(() => {})
-    return result
+    const author = { by: `${user} on ${deps.self}`, isAdministrator }
+    return editSection(deps, (context) => applyRequest(deps, context, request, author, actor), {
+      queue: 'configuration',
+      maxAttempts: MAX_ATTEMPTS,
+    })
   }
   server.post(EXPORT_PATH, async ({ body }, reply) => {
     const { json, schema } = validateRequest(exportSchema, body, 'invalid export')
@@ -120,38 +114,36 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
 /** A replica before its first sync would export an empty configuration, which `prune` could then enforce. */
 async function readInitialized(deps: ConfigurationDeps): Promise<StoredConfiguration> {
   const stored = await readStoredConfiguration(await openLocalStore(deps))
-  if (stored.cluster.id === undefined) throw new ApiError(apiErrors.create('configuration-outdated'))
+  if (stored.cluster?.id === undefined) throw new ApiError(apiErrors.create('configuration-outdated'))
   return stored
 }
 
 /** Even a plan without changes goes to the master, which confirms that this server's copy is current. */
 async function applyRequest(
   deps: ConfigurationDeps,
+  context: EditContext,
   request: ApplyRequest,
   author: Pick<PlanInputs, 'by' | 'isAdministrator'>,
   actor: AuditActor,
 ): Promise<ApplyResult> {
-  await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    const agentHosts = [...(await readAgentHosts(await openLocalStore(deps)))]
-    const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
-    const plan = await runTask<ConfigurationPlan>({ request, inputs })
-    // An older poller would not hold them.
-    if (plan.result.held.length > 0) await requireProtocol(deps, PROTOCOL_VERSIONS.tokenGuards)
-    if (await commitPlan(deps, plan, actor)) {
-      const { result, edit } = plan
-      const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
-      if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
-      return result
-    }
-    await sleep(Math.random() * MAX_RETRY_DELAY_MS)
-  }
-  throw new ApiError(apiErrors.create('configuration-outdated'))
+  await context.requireProtocol(PROTOCOL_VERSIONS.configuration)
+  const agentHosts = [...(await readAgentHosts(await context.openStore()))]
+  const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
+  const plan = await runTask<ConfigurationPlan>({ request, inputs })
+  const { result, edit } = plan
+  // An older poller would not hold them.
+  if (result.held.length > 0) await context.requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
+  if (!(await commitPlan(deps, context, plan, actor)))
+    throw new EditConflictError(apiErrors.create('configuration-outdated'))
+  const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
+  if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
+  return result
 }
 
 /** Stores a plan and audits its changes. Returns false, with nothing stored, if the plan is outdated. */
 async function commitPlan(
   deps: ConfigurationDeps,
+  { write }: EditContext,
   { result, edit }: ConfigurationPlan,
   actor: AuditActor,
 ): Promise<boolean> {
@@ -161,7 +153,7 @@ async function commitPlan(
       describeAppliedChanges(result.dryRun ? [] : result.changes),
     )
   try {
-    if ((await writeSetting(deps, 'configuration', edit)).outcome !== 'OK') return false
+    if ((await write('configuration', edit)).outcome !== 'OK') return false
   } catch (error) {
     // The master may have stored a change that it could not confirm.
     if (!(error instanceof ApiError && error.reason.code === 'nobody-to-keep-it'))

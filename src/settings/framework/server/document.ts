@@ -4,34 +4,11 @@ import { z } from 'zod'
 import { loadYaml, yaml } from '../../../config/yaml/library.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { isJsonObject } from '../../../text/parse/json.ts'
-import { credentialsSection, devicesSection } from '../../devices/section.ts'
-import { profilesSection } from '../../devices/server/profile-section.ts'
-import { intentSection } from '../../intent/section.ts'
-import { importedLabelsSection, labelsSection } from '../../labels/section.ts'
-import { limitsSection, settingsSection } from '../../limits/section.ts'
-import { channelsSection, filtersSection, notifierSection } from '../../notifier/section.ts'
-import { thresholdsSection } from '../../thresholds/section.ts'
 import type { FormSchema } from '../configuration.ts'
-import type { Fields, Section } from './section.ts'
-import type { StoredConfiguration } from './stored-configuration.ts'
+import type { Fields, Section, StoredConfiguration } from './section.ts'
+import { SECTIONS } from './sections.ts'
 
 const FORMAT_VERSION = 1
-
-/** Each section may refer to those before it. */
-export const SECTIONS: readonly Section[] = [
-  settingsSection,
-  limitsSection,
-  labelsSection,
-  importedLabelsSection,
-  intentSection,
-  credentialsSection,
-  devicesSection,
-  profilesSection,
-  notifierSection,
-  channelsSection,
-  filtersSection,
-  thresholdsSection,
-]
 
 export const versionSchema = z
   .literal(FORMAT_VERSION, `this release reads only \`version: ${FORMAT_VERSION}\``)
@@ -76,7 +53,7 @@ export function exportDocument(stored: StoredConfiguration): Fields {
     return `\${env:${variable}}`
   }
   const sections = SECTIONS.map((section) => {
-    const objects = [...section.read(stored)]
+    const objects = [...section.read(stored[section.hash]!)]
     if (!section.isOrdered) objects.sort(([a], [b]) => naturalCompare(a, b) || (a < b ? -1 : 1))
     const entries = objects.map(([name, value]) => [
       name,

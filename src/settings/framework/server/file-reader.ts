@@ -11,7 +11,6 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import { ApiError } from '../../../contracts/messages/errors.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { isJsonObject } from '../../../text/parse/json.ts'
 import {
@@ -20,8 +19,9 @@ import {
   SECRET_REFERENCE_PATTERN,
   type SecretSource,
 } from '../configuration.ts'
-import { documentSchema, isList, replaceSecrets, SECTIONS, toFields, versionSchema } from './document.ts'
-import { InvalidObjectError, type PlanContext, refuse, type Section } from './section.ts'
+import { documentSchema, isList, replaceSecrets, toFields, versionSchema } from './document.ts'
+import { describeRefusal, type PlanContext, refuse, type Section } from './section.ts'
+import { SECTIONS } from './sections.ts'
 import { describeUnresolvedSecret } from './unresolved-secrets.ts'
 
 const MAX_REPORTED_ISSUES = 100
@@ -116,8 +116,7 @@ export class ConfigurationReader {
         const valid = await this.readObject(section, name, value, context)
         if (valid !== undefined) objects.set(name, valid)
       } catch (error) {
-        if (!(error instanceof InvalidObjectError || error instanceof ApiError)) throw error
-        this.report(section, name, error.message.replace(' Nothing was changed.', ''))
+        this.report(section, name, describeRefusal(error))
       }
     }
     return objects

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { changeSetting } from '../../../contracts/change-gate/storage.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
 import {
   type LocalStoreDeps,
@@ -10,7 +10,6 @@ import {
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-  writeSetting,
 } from '../../../server/api/core/forward-to-master.ts'
 import { checkHostPatterns } from '../../../server/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
@@ -18,7 +17,9 @@ import { readNamedRecords, readThresholdRules } from '../../../store/settings/re
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import type { NamedSettingRecord, NamedSettingView } from '../named-setting.ts'
-import { buildAddEdit, buildDeleteEdit, LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
+import { LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
+import { editSection } from './edit-loop.ts'
+import { addRecord, deleteRecord } from './records.ts'
 
 export interface SettingsDeps extends MasterForwardDeps {
   /** Returns the name of the account that sent a request. */
@@ -37,26 +38,14 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
       await requireProtocol(deps, setting.requiredProtocol?.(record))
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
-      await addNamedRecord(deps, setting, record, token && toApiTokenField(token, record))
+      const digest = token && toApiTokenField(token, record)
+      await editSection(deps, (context) => addRecord(context, setting, record, digest))
       const result = setting.describeAdded(record, token ?? '')
       if (token) return replyWithToken(reply, request.body, result, token)
       return replyWithCommandResults(reply, request.body, result, ...selections)
     })
     registerShowAndDeleteRoutes(server, deps, setting)
   }
-}
-
-/** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
-export async function addNamedRecord<T extends NamedSettingRecord>(
-  deps: SettingsDeps,
-  setting: NamedSettingView<T>,
-  record: T,
-  digest?: string,
-): Promise<void> {
-  const { codes } = setting
-  const { outcome } = await writeSetting(deps, 'named', buildAddEdit(setting, record, digest))
-  if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
-  if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
 }
 
 export function registerShowAndDeleteRoutes(
@@ -67,8 +56,8 @@ export function registerShowAndDeleteRoutes(
   const { key, codes } = setting
   server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
     const name = requireSettingName(request.body)
-    const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
-    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
+    const isDeleted = await editSection(deps, (context) => deleteRecord(context, setting, name))
+    if (!isDeleted) throw new ApiError(apiErrors.create(codes.unknown, { name }))
     return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
   })
   server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {

@@ -5,16 +5,17 @@ import { formatHoldNotice } from '../../devices/held-device.ts'
 import { devicesSection, listHeldDevices } from '../../devices/section.ts'
 import type { ApplyRequest, ApplyResult, ObjectChange } from '../configuration.ts'
 import { listObjectChanges } from './differences.ts'
-import { listSecretFields, SECTIONS } from './document.ts'
+import { listSecretFields } from './document.ts'
 import { ConfigurationReader } from './file-reader.ts'
 import {
   type Configuration,
-  InvalidObjectError,
+  describeRefusal,
   type Objects,
   type PlanContext,
   type PlanInputs,
   type Section,
 } from './section.ts'
+import { SECTIONS } from './sections.ts'
 import { listGuards } from './stored-configuration.ts'
 
 export interface ConfigurationPlan {
@@ -28,11 +29,13 @@ export async function planConfiguration(
   inputs: PlanInputs,
 ): Promise<ConfigurationPlan> {
   const reader = await ConfigurationReader.open(request)
-  const before = new Map(SECTIONS.map((section) => [section, section.read(inputs.stored)]))
+  const getHash = ({ hash }: Section) => inputs.stored[hash]!
+  const before = new Map(SECTIONS.map((section) => [section, section.read(getHash(section))]))
   const after = new Map(before)
   const changes = new Map<Section, ObjectChange[]>()
   const context: PlanContext = {
     ...inputs,
+    stored: getHash,
     before: before.get.bind(before) as Configuration,
     after: after.get.bind(after) as Configuration,
     listChanged: (section) => changes.get(section)?.map(({ name }) => name) ?? [],
@@ -125,7 +128,7 @@ async function listCalls(changed: readonly Section[], context: PlanContext): Pro
     const writers = [...new Set(changed.map(({ write }) => write))]
     return (await Promise.all(writers.map(async (write) => write(context)))).flat()
   } catch (error) {
-    if (!(error instanceof InvalidObjectError)) throw error
-    throw new ConfigError([{ path: 'the configuration', message: error.message }], { cause: error })
+    const message = describeRefusal(error)
+    throw new ConfigError([{ path: 'the configuration', message }], { cause: error })
   }
 }

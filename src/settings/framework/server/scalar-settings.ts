@@ -9,7 +9,6 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
   type SettingView,
-  writeScalarSetting,
 } from '../../../server/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { fetchEnrollmentView } from '../../../server/api/settings/enrollment.ts'
@@ -19,6 +18,7 @@ import { fetchReadAccessView, requireReadAccessSupport } from '../../read-access
 import { fetchStoreAccessView, requireLoginsReady } from '../../store-access/section.ts'
 import { decodeScalarValue, type ScalarSetting } from '../scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../scalar-settings.ts'
+import { editSection } from './edit-loop.ts'
 
 interface SettingHooks {
   /** Throws ApiError if the cluster is not ready for the value. */
@@ -67,6 +67,16 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
       replyFromLocalStore(deps, reply, body, await fetchView(deps)),
     )
   }
+}
+
+/** Stores the value of a scalar setting. Throws ApiError if the cluster has no master. */
+export async function writeScalarSetting<V extends string>(
+  deps: MasterForwardDeps,
+  setting: ScalarSetting<V, ScalarSettingName>,
+  value: NoInfer<V>,
+): Promise<void> {
+  await editSection(deps, ({ write }) => write(setting.name, setting.wire.toPeerRequest(value)))
+  if (setting.wakesControlLoop) deps.controller.wakeUp()
 }
 
 const describeInvalidValue = ({ name, values, invalidCode }: ScalarSetting): ErrorValue =>

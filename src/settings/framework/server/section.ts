@@ -1,7 +1,17 @@
 import type { z } from 'zod'
+import { ApiError } from '../../../contracts/messages/errors.ts'
 import type { FunctionCall } from '../../../contracts/protocol/configuration-edit.ts'
-import type { StoredConfiguration } from './stored-configuration.ts'
+import type {
+  SettingEdit,
+  SettingKind,
+  SettingWriteResult,
+} from '../../../contracts/protocol/setting-writes.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
 
+/** A Redis hash of the store, secrets included. */
+export type StoredHash = Readonly<Record<string, string>>
+/** The hashes from which a configuration file derives, by name. */
+export type StoredConfiguration = Readonly<Record<string, StoredHash>>
 /** The objects of one section by name, as a file has them, but with their secrets. */
 export type Objects<T = unknown> = ReadonlyMap<string, T>
 export type Fields = Readonly<Record<string, unknown>>
@@ -17,7 +27,9 @@ export interface PlanInputs {
   readonly isAdministrator: boolean
 }
 
-export interface PlanContext extends PlanInputs {
+export interface PlanContext extends Omit<PlanInputs, 'stored'> {
+  /** Returns the hash of a section, as it was read. */
+  stored(section: Section): StoredHash
   readonly before: Configuration
   readonly after: Configuration
   /** Lists the objects that are added, changed or deleted. */
@@ -32,19 +44,23 @@ export type Problem = readonly [name: string, problem: string]
 
 /**
  * Declares one kind of object. Its part of `netq export`, `netq apply`, the JSON Schema, the REST API and
- * the console's forms derives from this, once document.ts lists it.
+ * the console's forms derives from this, once sections.ts lists it.
  */
 export interface Section<T = unknown> {
   readonly key: string
   readonly noun: string
   readonly summary: string
+  /** The Redis hash that stores it, without the prefix `c:`. */
+  readonly hash: string
+  /** Its fields, if the hash also has others. */
+  readonly fields?: readonly string[]
   /** An object for settings with fixed names, a record by name, or an array of entries that have a `name`. */
   readonly schema: z.ZodObject | z.ZodRecord | z.ZodArray
   /** It does not count the built-in objects. */
   readonly maxObjects?: number
   readonly builtInCount?: number
   readonly isOrdered?: true
-  read(stored: StoredConfiguration): Objects<T>
+  read(hash: StoredHash): Objects<T>
   /** Returns a value that the schema accepts as `read` will return it. Calls `refuse` if it is invalid. */
   normalize?(value: T, name: string, context: PlanContext): T | Promise<T>
   /** Names a mistake that the schema would misdescribe. */
@@ -64,13 +80,32 @@ export interface Section<T = unknown> {
   write(context: PlanContext): FunctionCall[] | Promise<FunctionCall[]>
 }
 
-export class InvalidObjectError extends Error {}
+/** What a command can do while it edits a section. Only edit-loop.ts creates one. */
+export interface EditContext {
+  /** Opens the local replica, which may lag behind the master. */
+  openStore(): Promise<StoreHandle>
+  /** Throws ApiError if a server has an older protocol. */
+  requireProtocol(version: number): Promise<void>
+  /** Sends a write to the master, in the format that the releases with this setting accept. */
+  write<K extends SettingKind>(kind: K, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
+}
+
+/** The master refused an edit because what it had read is outdated. Nothing was stored. */
+export class EditConflictError extends ApiError {}
+
+class InvalidObjectError extends Error {}
 
 export function refuse(problem: string): never {
   throw new InvalidObjectError(problem)
 }
 
-export const parseRecords = <T>(hash: Readonly<Record<string, string>>): Map<string, T> =>
+/** Returns why a section, or a check that it shares with a command, has refused. Rethrows other errors. */
+export function describeRefusal(error: unknown): string {
+  if (!(error instanceof InvalidObjectError || error instanceof ApiError)) throw error
+  return error.message.replace(' Nothing was changed.', '')
+}
+
+export const parseRecords = <T>(hash: StoredHash): Map<string, T> =>
   new Map(Object.entries(hash).map(([name, text]) => [name, JSON.parse(text) as T]))
 
 export const mapObjects = <A, B>(objects: Objects<A>, convert: (value: A) => B): Map<string, B> =>
@@ -79,11 +114,15 @@ export const mapObjects = <A, B>(objects: Objects<A>, convert: (value: A) => B):
 export const omitEmpty = <T extends object>(fields: T): T =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && value !== null)) as T
 
-/** Stores a record, or deletes it. */
-export const toRecordCall = (hash: string, name: string, record: object | undefined): FunctionCall => [
+/** Stores a field of a hash. Empty text deletes it. */
+const toFieldCall = (hash: string, field: string, text: string): FunctionCall => [
   'netq_token',
   hash,
   'set',
-  name,
-  record ? JSON.stringify(record) : '',
+  field,
+  text,
 ]
+
+/** Stores a record, or deletes it. */
+export const toRecordCall = (hash: string, name: string, record: object | undefined): FunctionCall =>
+  toFieldCall(hash, name, record ? JSON.stringify(record) : '')

@@ -1,37 +1,24 @@
 import { createHash } from 'node:crypto'
-import {
-  CONFIGURABLE_SETTINGS,
-  type ConfigurationEdit,
-} from '../../../contracts/protocol/configuration-edit.ts'
+import type { ConfigurationEdit } from '../../../contracts/protocol/configuration-edit.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import type { StoredConfiguration, StoredHash } from './section.ts'
+import { SECTIONS } from './sections.ts'
 
-const WHOLE_HASHES = [
-  'credentials',
-  'devices',
-  'intent',
-  'labels',
-  'limits',
-  'profiles',
-  'settings',
-  'thresholds',
-] as const
-const HASHES = [...WHOLE_HASHES, 'cluster'] as const
-
-/** The hashes from which a configuration file derives, secrets included. */
-export type StoredConfiguration = Readonly<Record<(typeof HASHES)[number], Readonly<Record<string, string>>>>
-
+/** Reads the hashes of all sections as they were at one moment. */
 export async function readStoredConfiguration({ redis, keys }: StoreHandle): Promise<StoredConfiguration> {
-  const replies = await redis.multi(HASHES.map((key) => ['hgetall', keys.namedSetting({ key })])).exec()
+  const hashes = [...new Set(SECTIONS.map(({ hash }) => hash))]
+  const replies = await redis.multi(hashes.map((key) => ['hgetall', keys.namedSetting({ key })])).exec()
   for (const [error] of replies!) if (error) throw error
-  return Object.fromEntries(HASHES.map((key, i) => [key, replies![i]![1]])) as StoredConfiguration
+  return Object.fromEntries(hashes.map((key, i) => [key, replies![i]![1] as StoredHash]))
 }
 
 /** The master applies an edit only while these hold, so no concurrent change is lost. */
 export function listGuards(stored: StoredConfiguration): ConfigurationEdit['guards'] {
-  return HASHES.map((hash) => {
-    const isWhole = hash !== 'cluster'
-    const fields = isWhole ? Object.keys(stored[hash]) : CONFIGURABLE_SETTINGS.map(({ wire }) => wire.field)
-    const text = fields.map((field) => stored[hash][field] ?? '').join('\n')
+  return [...Map.groupBy(SECTIONS, ({ hash }) => hash)].map(([hash, sections]) => {
+    const values = stored[hash]!
+    const isWhole = sections.some(({ fields }) => fields === undefined)
+    const fields = isWhole ? Object.keys(values) : sections.flatMap((section) => section.fields!)
+    const text = fields.map((field) => values[field] ?? '').join('\n')
     return { hash, fields, isWhole, digest: createHash('sha1').update(text).digest('hex') }
   })
 }

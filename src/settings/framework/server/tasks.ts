@@ -1,8 +1,7 @@
 import type { ApplyRequest } from '../configuration.ts'
 import { buildJsonSchema, exportDocument, formatDocument } from './document.ts'
 import { planConfiguration } from './plan.ts'
-import type { PlanInputs } from './section.ts'
-import type { StoredConfiguration } from './stored-configuration.ts'
+import type { PlanInputs, StoredConfiguration } from './section.ts'
 
 export type ConfigurationTask =
   | { readonly request: ApplyRequest; readonly inputs: PlanInputs }

@@ -1,19 +1,8 @@
-import type { Silence, SilenceEntry } from '../../../contracts/events/silence.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
-import { formatIsoSeconds } from '../../../text/parse/time.ts'
-import { MAX_CREATION_LEAD_MS } from '../../framework/named-setting.ts'
-
-/** The notifier's sections of netq.yml as plain, unvalidated values. */
-export interface RawNotifierSections {
-  'netq-notifier'?: Record<string, unknown> | null
-  'notifier-integrations'?: SectionEntry[] | null
-  'notifier-filters'?: SectionEntry[] | null
-  'notifier-silences'?: SectionEntry[] | null
-}
-
-type SectionEntry = { name: string } & Record<string, unknown>
+import type { RawNotifierSections, SectionEntry } from '../../../notifier/config/silence-edits.ts'
+import { appendSilence } from '../../../notifier/config/silence-edits.ts'
 
 /** The implicit filter when none is configured. It is written out when the first filter is added. */
 const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['ALL'] }
@@ -126,9 +115,6 @@ function mergeOutputs(current: unknown, output: string): string[] {
 
 const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 
-/** Use a filter to drop events permanently. */
-const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
-
 function addSilence(
   sections: RawNotifierSections,
   edit: Edit<'add-silence'>,
@@ -140,34 +126,6 @@ function addSilence(
   const silence = { rule: { [key]: value }, until: end ?? now + forMs }
   const { name, until } = appendSilence(sections, silence, now, settledNow)
   return commandResults.create('silence-added', { name, key, value, until })
-}
-
-/**
- * Adds a silence under the first free name, and drops those that have ended.
- * @param settledNow the time without recent jumps of the clock
- */
-export function appendSilence(
-  sections: RawNotifierSections,
-  silence: Omit<Silence, 'name'>,
-  now: number,
-  settledNow: number,
-): SilenceEntry {
-  const { from = now, until, ...rest } = silence
-  if (until <= now && !rest.weekly) throw new ApiError(apiErrors.create('silence-past'))
-  if (until - Math.max(from, now) > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
-  const items = (sections['notifier-silences'] ?? []).filter(
-    (item) => item.weekly || Date.parse(String(item.until)) > settledNow,
-  )
-  const used = new Set(items.map(({ name }) => name))
-  let n = 1
-  while (used.has(`silence-${n}`)) n += 1
-  // If the clock is ahead, a silence without a start would be in effect from the correction until its end.
-  const mayBeAhead = now - settledNow > MAX_CREATION_LEAD_MS
-  const start = from > now || rest.weekly ? from : mayBeAhead && now - MAX_CREATION_LEAD_MS
-  const times = { ...(start && { from: formatIsoSeconds(start) }), until: formatIsoSeconds(until) }
-  const entry = { name: `silence-${n}`, ...rest, ...times }
-  sections['notifier-silences'] = [...items, entry]
-  return entry
 }
 
 function remove(sections: RawNotifierSections, { what, name }: Edit<'del'>): CommandResult {

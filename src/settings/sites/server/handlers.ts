@@ -6,24 +6,20 @@ import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
-import {
-  openLocalStore,
-  replyWithCommandResults,
-  writeSetting,
-} from '../../../server/api/core/forward-to-master.ts'
+import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { API_TOKEN_PATTERN } from '../../../text/net/api-token.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
-import { buildReplaceEdit } from '../../framework/registry.ts'
+import { editSection } from '../../framework/server/edit-loop.ts'
 import {
-  addNamedRecord,
   buildNamedRecord,
   type NamedSettingRoute,
   registerShowAndDeleteRoutes,
   type SettingsDeps,
 } from '../../framework/server/named-settings.ts'
+import { addRecord, replaceRecord } from '../../framework/server/records.ts'
 import { type Site, type SiteAccess, siteSetting } from '../schema.ts'
 import { ALL_SITES, LOCAL_SITE, SITE_NAME_PATTERN } from '../site-query.ts'
 import { createSiteError, pinServers, requireAcceptedToken } from './verification.ts'
@@ -58,11 +54,11 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
     if (body.local) {
       const named = sites.find(({ access }) => !access)?.name
       if (named) throw createSiteError(`This cluster is named ${named}. To rename it, delete that site first`)
-      await addNamedRecord(deps, siteSetting, base)
+      await editSection(deps, (context) => addRecord(context, siteSetting, base))
       return replyWithCommandResults(reply, request.body, commandResults.create('site-named', { name }))
     }
     const access = await verifyAccess(deps, body, sites, undefined)
-    await addNamedRecord<Site>(deps, siteSetting, { ...base, access })
+    await editSection(deps, (context) => addRecord<Site>(context, siteSetting, { ...base, access }))
     return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, undefined))
   })
   server.post<NamedSettingRoute>('/v1/sites/set', async (request, reply) => {
@@ -72,8 +68,9 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
     if (!previous.access) throw createSiteError(`${name} is this cluster, which needs no servers or token`)
     const others = sites.filter((site) => site !== previous)
     const access = await verifyAccess(deps, body, others, previous.access)
-    const edit = buildReplaceEdit<Site>(siteSetting, { ...base, access }, previous)
-    if ((await writeSetting(deps, 'named', edit)).outcome !== 'OK')
+    const site: Site = { ...base, access }
+    // No retry: the operator has not seen the servers that the other command pinned.
+    if (!(await editSection(deps, (context) => replaceRecord(context, siteSetting, site, previous))))
       throw createSiteError('Another command has changed it meanwhile. Try again')
     return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, previous.access))
   })

@@ -1,41 +1,25 @@
-import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-  writeSetting,
 } from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
-import { checkProvider } from '../../../server/auth/sso/provider.ts'
 import { listRedirectUris } from '../../../server/auth/sso/redirect-uris.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
-import { buildDeleteEdit, buildReplaceEdit } from '../../framework/registry.ts'
+import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
-import { SSO_RECORD_NAME, type SsoOptions, type SsoSetting, ssoOptionsSchema, ssoSetting } from '../schema.ts'
+import { SSO_RECORD_NAME, type SsoSetting, ssoSetting } from '../schema.ts'
+import { deleteSso, setSso } from '../section.ts'
 
 interface SsoSettingDeps extends SettingsDeps {
   listServers(): readonly string[]
 }
-
-/** The command's keywords, where they differ from the fields of the request. */
-const KEYWORD_BY_FIELD: Readonly<Record<string, string>> = {
-  clientId: 'client-id',
-  groupsClaim: 'groups-claim',
-  nameClaim: 'name-claim',
-  urls: 'url',
-  lifetimeMs: 'lifetime',
-}
-
-const refuse = (problem: string) => new ApiError(apiErrors.create('bad-sso', { problem }))
 
 export const readSsoSetting = async (deps: LocalStoreDeps): Promise<SsoSetting | undefined> =>
   readNamedRecord(await openLocalStore(deps), ssoSetting, SSO_RECORD_NAME)
@@ -44,24 +28,16 @@ export const readSsoSetting = async (deps: LocalStoreDeps): Promise<SsoSetting |
 export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSettingDeps): void {
   server.post<{ Body: JsonFlagRequest }>('/v1/sso/set', async ({ body, raw }, reply) => {
     const by = `${deps.resolveUser(raw)} on ${deps.self}`
-    const previous = await readSsoSetting(deps)
-    const options = parseSsoOptions(body, previous)
-    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
-    await checkProvider(options).catch((error: Error) => Promise.reject(refuse(error.message)))
-    const setting = { name: SSO_RECORD_NAME, created: Date.now(), by, ...options, revision: randomUUID() }
-    const { outcome } = await writeSetting(deps, 'named', buildReplaceEdit(ssoSetting, setting, previous))
-    if (outcome !== 'OK') throw refuse('the setting was changed at the same time; run the command again')
+    const { setting, isReplacement } = await editSection(deps, (context) => setSso(context, body, by))
     const redirectUris = listRedirectUris(setting, deps.listServers())
     const results = [
       commandResults.create('sso-set', { issuer: setting.issuer, redirectUris }),
-      ...(previous ? [commandResults.create('sso-sessions-ended')] : []),
+      ...(isReplacement ? [commandResults.create('sso-sessions-ended')] : []),
     ]
     return replyWithCommandResults(reply, body, ...results)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/sso/delete', async ({ body }, reply) => {
-    if (!(await readSsoSetting(deps))) throw new ApiError(apiErrors.create('no-sso'))
-    const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(ssoSetting, SSO_RECORD_NAME))
-    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-sso'))
+    await editSection(deps, deleteSso)
     const results = [commandResults.create('sso-deleted'), commandResults.create('sso-sessions-ended')]
     return replyWithCommandResults(reply, body, ...results)
   })
@@ -70,29 +46,6 @@ export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSetti
     const sso = setting ? toSsoJson(setting, deps.listServers()) : null
     return replyFromLocalStore(deps, reply, body, { json: () => ({ sso }), text: () => formatSso(sso) })
   })
-}
-
-/** Throws ApiError. Without a secret, the previous one is kept, but never for another provider or client. */
-export function parseSsoOptions(body: unknown, previous: SsoOptions | undefined): SsoOptions {
-  const { data, error } = ssoOptionsSchema.safeParse(body)
-  if (!data) {
-    const { path, message } = error.issues[0]!
-    const field = String(path[0] ?? 'request')
-    throw refuse(`${KEYWORD_BY_FIELD[field] ?? field} ${message}`)
-  }
-  if (data.administrators.length + data.operators.length + data.readers.length === 0)
-    throw refuse('give the groups of at least one of administrators, operators and readers')
-  const isSameClient = previous?.issuer === data.issuer && previous.clientId === data.clientId
-  const secret =
-    data.auth === 'none' ? undefined : (data.secret ?? (isSameClient ? previous.secret : undefined))
-  if (secret === undefined && data.auth !== 'none')
-    throw refuse(
-      'give the client secret at the prompt or on standard input, or add `auth none` for a public client',
-    )
-  // Only the certificates are stored, even if the file also has a private key.
-  const ca = data.ca && parseCertificates(data.ca)?.join('')
-  if (data.ca !== undefined && !ca) throw refuse('the CA file must contain valid certificates in PEM format')
-  return { ...data, secret, ca }
 }
 
 /** Names each field, so that the secret cannot slip in. */

@@ -15,7 +15,7 @@ import { addEntraAppId, checkProvider } from '../../../../src/server/auth/sso/pr
 import { SsoSettingCache } from '../../../../src/server/auth/sso/setting-cache.ts'
 import { ssoCommands } from '../../../../src/settings/sso/commands.ts'
 import type { SsoSetting } from '../../../../src/settings/sso/schema.ts'
-import { parseSsoOptions } from '../../../../src/settings/sso/server/handlers.ts'
+import { parseSsoOptions } from '../../../../src/settings/sso/section.ts'
 import { FakeOidcProvider, generateSigningKeys } from '../../../support/fake-oidc-provider.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 

@@ -2,11 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { toAdminCommands } from '../../../../src/cli/core/command.ts'
 import { commandResults } from '../../../../src/contracts/messages/command-results.ts'
 import type { NotifierConfigEdit } from '../../../../src/contracts/protocol/local-api.ts'
+import type { RawNotifierSections } from '../../../../src/notifier/config/silence-edits.ts'
 import { notifierCommands } from '../../../../src/settings/notifier/commands.ts'
-import {
-  applyNotifierEdit,
-  type RawNotifierSections,
-} from '../../../../src/settings/notifier/server/edits.ts'
+import { applyNotifierEdit } from '../../../../src/settings/notifier/server/edits.ts'
 import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)

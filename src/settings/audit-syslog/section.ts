@@ -1,0 +1,43 @@
+/** The configuration file does not have this setting, because an API token may apply a file. */
+
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
+import { auditSyslogSchema } from '../../contracts/protocol/audit.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { parseCertificates } from '../../platform/net/trusted-cas.ts'
+import { isUnicastAddress } from '../../platform/net/unicast.ts'
+import { readAuditState } from '../../store/read/audit-log.ts'
+import type { EditContext } from '../framework/server/section.ts'
+
+export async function setAuditSyslog(
+  { requireProtocol, write }: EditContext,
+  body: unknown,
+): Promise<AuditSyslog> {
+  const syslog = parseAuditSyslog(body)
+  await requireProtocol(PROTOCOL_VERSIONS.accessControl)
+  await write('audit', { do: 'forward', syslog })
+  return syslog
+}
+
+export async function deleteAuditSyslog({ openStore, write }: EditContext): Promise<void> {
+  const { syslog } = await readAuditState(await openStore())
+  if (!syslog) throw new ApiError(apiErrors.create('no-audit-syslog'))
+  await write('audit', { do: 'forward', syslog: null })
+}
+
+function parseAuditSyslog(body: unknown): AuditSyslog {
+  const reject = (problem: string) => new ApiError(apiErrors.create('bad-audit-syslog', { problem }))
+  const { data, error } = auditSyslogSchema.safeParse(body)
+  if (!data) throw reject(`${error.issues[0]!.path.join('.') || 'request'}: ${error.issues[0]!.message}`)
+  if (!isUnicastAddress(data.host)) throw reject(`${data.host} is not a unicast address`)
+  if (data.protocol !== 'tls') {
+    if (data.ca === undefined && data.serverName === undefined) return data
+    throw reject('ca and server-name require protocol tls')
+  }
+  if (data.ca === undefined)
+    throw reject("protocol tls requires ca <file>, with the certificate of the server's CA")
+  const certificates = parseCertificates(data.ca)
+  if (!certificates) throw reject('the CA file must contain valid certificates in PEM format')
+  // Only the certificates are stored, even if the file also has a private key.
+  return { ...data, ca: certificates.join('') }
+}

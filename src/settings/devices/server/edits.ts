@@ -1,0 +1,166 @@
+/**
+ * The commands that edit one device or credential. None starts over after a conflict, because the operator
+ * has not seen the address or the fingerprint that the other edit stored.
+ */
+
+import { isDeepStrictEqual } from 'node:util'
+import type { CommandResult } from '../../../contracts/messages/command-results.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { readCredentials, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
+import type { NamedSettingRecord } from '../../framework/named-setting.ts'
+import type { EditContext } from '../../framework/server/section.ts'
+import type { Credential, Login } from '../credential.ts'
+import { isSnmpLogin, MAX_CREDENTIALS } from '../credential.ts'
+import { isTokenDevice, toHeldDevice } from '../device-hold.ts'
+import { describeLoginMismatch, getTransport } from '../drivers.ts'
+import { parseDeviceFingerprint } from '../fingerprint.ts'
+import type { Device } from '../schema.ts'
+import { listUsedCredentials } from '../schema.ts'
+import { chooseLaterTime } from '../section.ts'
+
+export const CHANGED_MEANWHILE =
+  'the device has just been changed, or this server lags behind the master. Try again'
+
+/** Adds or replaces a credential. The master holds the devices that an API token has pointed it at. */
+export async function putCredential(
+  context: EditContext,
+  base: NamedSettingRecord,
+  login: Login,
+): Promise<CommandResult[]> {
+  const { name } = base
+  await context.requireProtocol(PROTOCOL_VERSIONS[isSnmpLogin(login) ? 'devices' : 'commandDrivers'])
+  // An older master would drop it.
+  if ('enable' in login) await context.requireProtocol(PROTOCOL_VERSIONS.configuration)
+  const store = await context.openStore()
+  const users = (await readDevices(store)).filter((device) => listUsedCredentials(device).includes(name))
+  for (const device of users) {
+    const mismatch = describeLoginMismatch(device.driver, login.type)
+    const problem = `It is used by ${device.name}, and ${mismatch}. Give the new credential another name`
+    if (mismatch) throw new ApiError(apiErrors.create('bad-credential', { problem }))
+  }
+  const previous = (await readCredentials(store)).filter((credential) => credential.name === name)
+  // An older poller would not hold them.
+  if (users.some(isTokenDevice) && !isDeepStrictEqual(previous[0]?.login, login))
+    await context.requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
+  const created = chooseLaterTime(base.created, [...previous, ...users])
+  const credential = { ...base, created, login }
+  const { outcome, others } = await context.write('devices', { do: 'put-credential', credential })
+  if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-credentials', { limit: MAX_CREDENTIALS }))
+  const result =
+    outcome === 'ADDED'
+      ? commandResults.create('credential-added', { name })
+      : commandResults.create('credential-replaced', { name, devices: users.length })
+  return [result, ...describeHeldDevices(others, users)]
+}
+
+/** @param known this replica's devices, which may lack one that a token has just added */
+function describeHeldDevices(names: readonly string[], known: readonly Device[]): CommandResult[] {
+  const byName = new Map(known.map((device) => [device.name, device]))
+  return names.toSorted(naturalCompare).map((name) => {
+    const device = byName.get(name) ?? { name, address: 'the address in netq show devices' }
+    return commandResults.create('device-held', toHeldDevice(device))
+  })
+}
+
+export async function deleteCredential(context: EditContext, name: string): Promise<void> {
+  await context.requireProtocol(PROTOCOL_VERSIONS.devices)
+  const { outcome, others } = await context.write('devices', { do: 'del-credential', name })
+  if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-credential', { name }))
+  if (outcome === 'USED') {
+    const devices = formatShortList(others.toSorted(naturalCompare))
+    throw new ApiError(apiErrors.create('credential-in-use', { name, devices }))
+  }
+}
+
+export async function deleteDevice(context: EditContext, name: string): Promise<void> {
+  await context.requireProtocol(PROTOCOL_VERSIONS.devices)
+  const { outcome } = await context.write('devices', { do: 'del-device', name })
+  if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-device', { name }))
+}
+
+/** Runs `netq accept device`: ends a hold, pins a fingerprint, or both. The device is then polled at once. */
+export async function acceptDevice(
+  context: EditContext,
+  name: string,
+  typed: string | undefined,
+  by: string,
+): Promise<CommandResult[]> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('bad-device-fingerprint', { problem }))
+  const { device: previous, credential } = await requireDevice(await context.openStore(), name)
+  if (typed === undefined && !isTokenDevice(previous))
+    throw new ApiError(apiErrors.create('device-not-held', { name }))
+  const parsed = typed === undefined ? undefined : parseDeviceFingerprint(previous.driver, typed)
+  if (parsed && 'problem' in parsed) throw refuse(parsed.problem)
+  await context.requireProtocol(PROTOCOL_VERSIONS.commandDrivers)
+  const created = chooseLaterTime(Date.now(), [previous, credential])
+  // A first fingerprint is accepted as a routine, which says nothing about the address that a token chose.
+  const isReleased = typed === undefined || previous.isHeld === true
+  const author = isReleased ? by : keepTokenAuthor(previous, by)
+  const device = { ...previous, ...parsed, created, by: author, isHeld: undefined }
+  const edit = { do: 'put-device', device, mayMove: false, replaces: previous.created } as const
+  const { outcome } = await context.write('devices', edit)
+  if (outcome === 'NOCREDENTIAL')
+    throw new ApiError(apiErrors.create('no-credential', { name: device.credential }))
+  if (outcome !== 'UPDATED')
+    throw parsed
+      ? refuse(CHANGED_MEANWHILE)
+      : new ApiError(apiErrors.create('bad-device', { problems: [CHANGED_MEANWHILE] }))
+  const { identity } = getTransport(device.driver)
+  return [
+    ...(parsed ? [commandResults.create('device-accepted', { name, identity: identity! })] : []),
+    ...(isReleased ? [commandResults.create('device-released', toHeldDevice(device))] : []),
+  ]
+}
+
+const keepTokenAuthor = (previous: Device, by: string): string => (isTokenDevice(previous) ? previous.by : by)
+
+/** Runs `netq accept jump-host`: pins its key for every device behind it. */
+export async function acceptJumpHost(
+  context: EditContext,
+  name: string,
+  typed: string,
+  by: string,
+): Promise<CommandResult> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('bad-device-fingerprint', { problem }))
+  const host = parseJumpHost(name)
+  const devices = (await readDevices(await context.openStore())).filter(({ jump }) =>
+    isSameJumpHost(jump, host && formatJumpHost(host)),
+  )
+  if (!host || !devices[0]) throw refuse('no device uses that jump host')
+  const parsed = parseDeviceFingerprint(devices[0].driver, typed)
+  if ('problem' in parsed) throw refuse(parsed.problem)
+  for (const previous of devices) {
+    const device = {
+      ...previous,
+      jumpFingerprint: parsed.fingerprint,
+      created: chooseLaterTime(Date.now(), [previous]),
+      by: keepTokenAuthor(previous, by),
+    }
+    const { outcome } = await context.write('devices', {
+      do: 'put-device',
+      device,
+      mayMove: false,
+      replaces: previous.created,
+    })
+    if (outcome !== 'UPDATED') throw refuse(CHANGED_MEANWHILE)
+  }
+  return commandResults.create('jump-host-accepted', { address: host.address })
+}
+
+/** Reads a device and its credential from the local replica. Throws ApiError if the device is unknown. */
+export async function requireDevice(
+  store: StoreHandle,
+  name: string,
+): Promise<{ device: Device; credential: Credential | undefined; jumpCredential: Credential | undefined }> {
+  const { devices, credentials } = await readDevicesWithCredentials(store)
+  const device = devices.find((one) => one.name === name)
+  if (!device) throw new ApiError(apiErrors.create('no-device', { name }))
+  const find = (wanted = device.credential) => credentials.find((one) => one.name === wanted)
+  return { device, credential: find(), jumpCredential: find(device.jumpCredential) }
+}

@@ -1,0 +1,30 @@
+import type { FastifyInstance } from 'fastify'
+import type { CommandResult } from '../../../contracts/messages/command-results.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import type { JsonFlagRequest, NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
+import type { NotifierApiDeps } from '../../../notifier/api.ts'
+import { describeFilterOrder, describeRule, vetRuleValue } from '../../../notifier/config/rule-report.ts'
+import { replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
+import { applyNotifierEdit } from './edits.ts'
+
+/** Registers the route of `netq config ts add|del notifier ...`. */
+export function registerNotifierEditRoute(server: FastifyInstance, deps: NotifierApiDeps): void {
+  server.post<{ Body: NotifierConfigEdit & JsonFlagRequest }>('/v1/notifier/edit', async ({ body }, reply) =>
+    replyWithCommandResults(reply, body, ...(await runEdit(deps, body))),
+  )
+}
+
+async function runEdit(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
+  const value = 'rule' in change ? change.rule : undefined
+  const reader = deps.local.reader()
+  const nodes = value ? await reader.agents() : []
+  const notes = value ? vetRuleValue(value, nodes) : []
+  const { result, settings, view } = await deps.editSettings((sections, _, settledNow) =>
+    applyNotifierEdit(sections, change, Date.now(), settledNow),
+  )
+  const filter = settings.filters.find(({ name }) => change.do === 'add-filter' && name === change.name)
+  if (value) notes.push(...(await describeRule(filter?.rule ?? Object.fromEntries([value]), nodes, reader)))
+  if (filter) notes.push(...describeFilterOrder(filter, settings.filters))
+  if (view.formed) notes.push(commandResults.create('used-by-all', { servers: view.servers.length }))
+  return [result, ...notes]
+}

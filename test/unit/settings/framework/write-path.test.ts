@@ -1,0 +1,42 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { expect, it } from 'vitest'
+
+const source = resolve(import.meta.dirname, '../../../../src')
+const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
+  .filter((path) => path.endsWith('.ts'))
+  .map((path) => ({ path, text: readFileSync(join(source, path), 'utf8') }))
+
+const listSettingFiles = (code: RegExp) =>
+  files.filter(({ path, text }) => path.startsWith('settings/') && code.test(text)).map(({ path }) => path)
+
+it('only the edit loop sends a setting to the master', () => {
+  expect(listSettingFiles(/\b(writeSetting\w*|applySettingEdit)\b|FCALL|redis\.(hset|hdel|del)\b/)).toEqual([
+    'settings/framework/server/edit-loop.ts',
+  ])
+})
+
+it('only the edit loop waits to try an edit again', () => {
+  expect(listSettingFiles(/node:timers|Math\.random|instanceof EditConflictError/)).toEqual([
+    'settings/framework/server/edit-loop.ts',
+  ])
+})
+
+it('other code sends the master only what is no setting', () => {
+  const written = files
+    .filter(({ path }) => !path.startsWith('settings/'))
+    .flatMap(({ text }) =>
+      [...text.matchAll(/\bwriteSetting\w*\([^()]*?(?:\(\w*\)[^()]*?)?, '([\w-]+)'/g)].map(([, kind]) =>
+        // The records of planned changes share their peer call with the named settings.
+        kind === 'named' && text.includes('changeSetting') ? 'change' : kind,
+      ),
+    )
+  expect([...new Set(written)].sort()).toEqual([
+    'alertAcknowledgment',
+    'audit',
+    'change',
+    'enrollment',
+    'logins',
+    'tokenUse',
+  ])
+})
