@@ -2,8 +2,8 @@ import { z } from 'zod'
 import { netqFileSchema, readNetqConfig } from '../../src/config/netq-yml.ts'
 import { LEGACY_SECTIONS } from '../../src/config/yaml-validation.ts'
 import { parseNotifierSections } from '../../src/notifier/config/parse.ts'
-import { notifierFileSchema } from '../../src/notifier/config/schema.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
+import { notifierFileSchema } from '../../src/settings/notifier/schema.ts'
 import {
   CONFIG_SECTIONS,
   type ConfigSection,

@@ -13,12 +13,12 @@ import {
 import type { FilterRule } from '../../contracts/events/notifications.ts'
 import { type Silence, toSilence } from '../../contracts/events/silence.ts'
 import type { LogLevel } from '../../platform/log.ts'
+import { normalizeChannelSpellings } from '../../settings/notifier/channel-spellings.ts'
+import { findRuleProblem } from '../../settings/notifier/rule-problems.ts'
+import type { NotifierConfigFile } from '../../settings/notifier/schema.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
-import { normalizeChannelSpellings } from './channel-spellings.ts'
-import { findRuleProblem } from './rule-problems.ts'
-import type { NotifierConfigFile } from './schema.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
@@ -69,7 +69,10 @@ export async function parseNotifierSections(
 }
 
 async function parseNotifierFile(path: string, text: string) {
-  const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
+  const [{ z }, { notifierFileSchema }] = await Promise.all([
+    import('zod'),
+    import('../../settings/notifier/schema.ts'),
+  ])
   const schema = notifierFileSchema(z)
   const file = await parseYamlFile(path, text, schema)
   normalizeSpellings(file)

@@ -10,13 +10,13 @@ import { type CommandResult, commandResults } from '../../contracts/messages/com
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { describeSelectors, requireValidSelector } from '../../settings/labels/selectors.ts'
+import { findRuleProblem, listRegexMatches } from '../../settings/notifier/rule-problems.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import type { NotifierFilter, NotifierSettings } from './parse.ts'
-import { findRuleProblem, listRegexMatches } from './rule-problems.ts'
 
 const MAX_EXAMPLES = 8
 

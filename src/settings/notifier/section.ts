@@ -2,13 +2,9 @@ import { z } from 'zod'
 import type { NotifierSection } from '../../config/yaml-validation.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { listReceivers, listSecretKeys } from '../../notifier/channels/index.ts'
-import { splitMailServer } from '../../notifier/config/channel-spellings.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
-import { findRuleProblem } from '../../notifier/config/rule-problems.ts'
-import { notifierFileSchema } from '../../notifier/config/schema.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'
 import { isSecretReference } from '../framework/configuration.ts'
-import type { StoredHash } from '../framework/server/section.ts'
 import {
   type Fields,
   omitEmpty,
@@ -16,7 +12,11 @@ import {
   type Problem,
   refuse,
   type Section,
+  type StoredHash,
 } from '../framework/server/section.ts'
+import { splitMailServer } from './channel-spellings.ts'
+import { findRuleProblem } from './rule-problems.ts'
+import { notifierFileSchema } from './schema.ts'
 
 const { shape } = notifierFileSchema(z)
 const MAX_ENTRIES = 1000

@@ -57,8 +57,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sample/resources.ts': { why: 'files of the kernel', literals: ['*'] },
   'src/agent/sample/mounts.ts': { why: 'mount tables', literals: ['*'] },
   'src/notifier/channels/mail-greeting.ts': { why: 'default hostnames', literals: ['*'] },
-  'src/notifier/config/channel-spellings.ts': { why: 'command syntax', literals: ['*'] },
-  'src/notifier/config/rule-problems.ts': {
+  'src/settings/notifier/channel-spellings.ts': { why: 'command syntax', literals: ['*'] },
+  'src/settings/notifier/rule-problems.ts': {
     why: 'interface names',
     literals: ['/^(swp|eth|en[ops]|bond|vlan|vni|Ethernet)\\*$/'],
   },

@@ -7,14 +7,14 @@ import {
   type FilterRuleKey,
 } from '../../contracts/events/notifications.ts'
 import { WEEK_MS } from '../../contracts/events/silence.ts'
+import { integrationSchema } from '../../notifier/channels/index.ts'
+import { proxySchema } from '../../notifier/channels/proxy.ts'
+import { syslogServerSchema } from '../../notifier/channels/syslog.ts'
+import { SEVERITIES } from '../../notifier/channels/types.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { findZoneOffset } from '../../text/parse/timestamp.ts'
-import { integrationSchema } from '../channels/index.ts'
-import { proxySchema } from '../channels/proxy.ts'
-import { syslogServerSchema } from '../channels/syslog.ts'
-import { SEVERITIES } from '../channels/types.ts'
 
 /** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
 export function notifierFileSchema(zod: typeof z): FileSchema {
