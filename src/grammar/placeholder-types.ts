@@ -30,27 +30,11 @@ import {
 export interface PlaceholderHelp {
   /** One line of help, including any limits, without a trailing period. */
   readonly description: string
-  /** The list of names to complete from. With `chosen`, the preceding keyword selects the list. */
-  readonly completeFrom?:
-    | 'hosts'
-    | 'servers'
-    | 'backups'
-    | 'recipients'
-    | 'tokens'
-    | 'moments'
-    | 'sites'
-    | 'changes'
-    | 'suppressions'
-    | 'validations'
-    | 'thresholds'
-    | 'credentials'
-    | 'devices'
-    | 'enrolmentTokens'
-    | 'asking'
-    | 'integrations'
-    | 'filter'
-    | 'silence'
-    | 'chosen'
+  /**
+   * The list of names to complete from: `hosts`, `servers`, `backups`, or another that a daemon returns, such
+   * as the `key` of a named setting. With `chosen`, the preceding keyword selects the list.
+   */
+  readonly completeFrom?: string
   /** The value is a comma-separated list. */
   readonly isList?: true
   /** All valid values, if there are only a few. */

@@ -1,12 +1,12 @@
 import { z } from 'zod'
+import { auditSyslogSchema } from '../../settings/audit-syslog/schema.ts'
 import { AUDIT_CATEGORIES } from '../events/audit.ts'
-import { counterSchema, ipSchema, type SchemaOutput } from '../schemas.ts'
+import { counterSchema, type SchemaOutput } from '../schemas.ts'
 
 /** The messages with which a server writes to the audit log on the master. */
 
 export const MAX_AUDIT_BATCH_ENTRIES = 100
 const MAX_AUDIT_ENTRY_CHARS = 16_000
-const MAX_AUDIT_CA_CHARS = 32_000
 /** A character takes up to three bytes. */
 export const MAX_AUDIT_BODY_BYTES = 4 * MAX_AUDIT_BATCH_ENTRIES * MAX_AUDIT_ENTRY_CHARS
 
@@ -20,18 +20,6 @@ export const spooledAuditEntrySchema = z.object({
   text: z.string().max(MAX_AUDIT_ENTRY_CHARS),
 })
 export type SpooledAuditEntry = SchemaOutput<typeof spooledAuditEntrySchema>
-
-/** The syslog server to which the audit log is forwarded. */
-export const auditSyslogSchema = z.object({
-  protocol: z.enum(['udp', 'tcp', 'tls']),
-  host: ipSchema,
-  port: z.int().min(1).max(65_535),
-  /** With TLS: the trusted certificates, as PEM. */
-  ca: z.exactOptional(z.string().max(MAX_AUDIT_CA_CHARS)),
-  /** With TLS: the name that the server's certificate must have. Default: its address. */
-  serverName: z.exactOptional(z.hostname()),
-})
-export type AuditSyslog = SchemaOutput<typeof auditSyslogSchema>
 
 export const auditEditSchema = z.discriminatedUnion('do', [
   z.object({

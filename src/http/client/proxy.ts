@@ -1,16 +1,7 @@
 import { BlockList, isIP } from 'node:net'
-import { unescape as percentDecode } from 'node:querystring'
+import { parseProxyUrl } from '../../text/net/proxy-url.ts'
 
 export type ProxyEnvironment = Readonly<Record<string, string | undefined>>
-
-export function parseProxyUrl(value: string): URL | undefined {
-  const url = URL.parse(value)
-  if (!url || !/^https?:$/.test(url.protocol) || url.pathname !== '/') return undefined
-  // Node's agent throws on a `%` that starts no escape.
-  url.username = encodeURIComponent(percentDecode(url.username))
-  url.password = encodeURIComponent(percentDecode(url.password))
-  return url
-}
 
 /**
  * Returns the proxy for a URL, or undefined to connect directly. The netq.yml setting takes precedence over

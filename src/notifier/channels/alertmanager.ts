@@ -1,61 +1,25 @@
-import type { z } from 'zod'
+import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import { type PostableAlert, toEndedAlert, toFiringAlert, toSupersededAlert } from './alertmanager-format.ts'
-import { isCaUnused, UNUSED_CA_ISSUE } from './ca.ts'
 import { HttpPoster } from './http-post.ts'
-import {
-  type ChannelContext,
-  defineIntegration,
-  httpUrlSchema,
-  integrationEntrySchema,
-  singleLineTextSchema,
-} from './integration-type.ts'
-import { proxySchema } from './proxy.ts'
+import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { type Channel, type Notification, SEVERITIES, type SendResult, type Severity } from './types.ts'
 
 const ALERTS_PATH = '/api/v2/alerts'
-const MAX_URLS = 10
 /** The batch size of Prometheus, which proxies in front of Alertmanager are sized for. */
 const MAX_BATCH_SIZE = 64
 /** The oldest entries are evicted first. */
 const MAX_REMEMBERED_SUBJECTS = 10_000
 const MAX_MISSED_ENDS = 500
 
-function alertmanagerSchema(zod: typeof z) {
-  const urlsError = `\`urls\` must be a list of 1 to ${MAX_URLS} URLs`
-  return integrationEntrySchema(zod, 'alertmanager', {
-    /** Every member of an Alertmanager cluster, because they do not pass alerts on to each other. */
-    urls: zod.array(httpUrlSchema(zod, 'urls'), urlsError).min(1, urlsError).max(MAX_URLS, urlsError),
-    user: singleLineTextSchema(zod, 'user')
-      .regex(/^[^:]*$/, '`user` must not contain a colon')
-      .optional(),
-    password: singleLineTextSchema(zod, 'password').optional(),
-    token: zod
-      .string('`token` must be a string')
-      .regex(/^[\x21-\x7e]{1,4000}$/, '`token` must be up to 4000 ASCII characters without spaces')
-      .optional(),
-    proxy: proxySchema(zod).optional(),
-  })
-    .refine(({ user, password }) => (user === undefined) === (password === undefined), {
-      error: '`user` and `password` must be set together',
-    })
-    .refine(({ user, token }) => user === undefined || token === undefined, {
-      error: '`token` cannot be combined with `user` and `password`',
-    })
-    .refine(({ ca, urls }) => !isCaUnused(ca, ...urls), UNUSED_CA_ISSUE)
-}
-
-type AlertmanagerSettings = z.infer<ReturnType<typeof alertmanagerSchema>>
+type AlertmanagerSettings = IntegrationOfType<'alertmanager'>
 
 /** Posts alerts and events to the Alertmanager API v2. */
-export const alertmanagerIntegration = defineIntegration({
-  type: 'alertmanager',
+export const alertmanagerIntegration: IntegrationType<'alertmanager'> = {
   tracksIncidents: true,
-  secrets: ['password', 'token'],
-  schema: alertmanagerSchema,
   createChannel: (settings, context) => new AlertmanagerChannel(settings, context),
-})
+}
 
 /** Alerts keyed by their labels, so that the last state of each wins. */
 type AlertsByLabels = Map<string, PostableAlert>

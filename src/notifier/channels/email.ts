@@ -1,69 +1,19 @@
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
-import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
+import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
 import { EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
 import { formatSeverityCounts, summarizeBatch } from './format.ts'
-import {
-  type ChannelContext,
-  defineIntegration,
-  integrationEntrySchema,
-  singleLineTextSchema,
-} from './integration-type.ts'
+import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { chooseGreetingName } from './mail-greeting.ts'
 import { classifySmtpError, isPermanentSmtpError, type SmtpError } from './smtp-errors.ts'
 import type { Notification } from './types.ts'
 
-const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
-
-function emailSchema(zod: typeof z) {
-  const { array, literal } = zod
-  const security = literal(SECURITY_MODES, `\`security\` must be one of ${SECURITY_MODES.join(', ')}`)
-  return integrationEntrySchema(zod, 'email', {
-    server: singleLineTextSchema(zod, 'server'),
-    port: portSchema(zod),
-    /** `starttls` upgrades the connection (ports 25 and 587); `tls` encrypts from the start (465). */
-    security: security.default('starttls'),
-    user: singleLineTextSchema(zod, 'user').optional(),
-    password: singleLineTextSchema(zod, 'password').optional(),
-    from: addressSchema(zod, 'from'),
-    to: array(addressSchema(zod, 'to'), '`to` must be a list of email addresses')
-      .min(1, '`to` must be a list of email addresses')
-      .max(100, '`to` must have at most 100 addresses'),
-  })
-    .refine(({ user, password }) => (user === undefined) === (password === undefined), {
-      error: '`user` and `password` must be set together',
-    })
-    .refine((mail) => mail.password === undefined || mail.security !== 'none' || isLoopback(mail.server), {
-      error: '`password` would be sent unencrypted: `security` must be starttls or tls',
-      path: ['password'],
-    })
-    .refine(({ ca, security }) => ca === undefined || security !== 'none', {
-      error: '`ca` has no effect without encryption: `security` must be starttls or tls',
-      path: ['ca'],
-    })
-}
-
-type EmailSettings = z.infer<ReturnType<typeof emailSchema>>
-
-function portSchema({ number }: typeof z) {
-  const message = '`port` must be an integer from 1 to 65535'
-  return number(message).int(message).min(1, message).max(65535, message).default(25)
-}
-
-function addressSchema(zod: typeof z, key: string) {
-  return singleLineTextSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
-    error: `\`${key}\` has an invalid email address: expected a value such as noc@example.net`,
-  })
-}
-
-const isLoopback = (server: string) =>
-  server === 'localhost' || server === '::1' || (isIP(server) === 4 && server.startsWith('127.'))
+type EmailSettings = IntegrationOfType<'email'>
 
 type Transport = Awaited<ReturnType<typeof connect>>
 
@@ -201,10 +151,7 @@ function formatBody(notifications: readonly Notification[]): string {
 }
 
 /** Sends email through an SMTP server, with all pending notifications in one message. */
-export const emailIntegration = defineIntegration({
-  type: 'email',
-  secrets: ['password'],
-  schema: emailSchema,
+export const emailIntegration: IntegrationType<'email'> = {
   createChannel(settings, context) {
     const mailer = new Mailer(settings, context)
     const createBacklog = (state: string) => new EmailBacklog(mailer, state)
@@ -218,4 +165,4 @@ export const emailIntegration = defineIntegration({
       close: () => mailer.close(),
     }
   },
-})
+}

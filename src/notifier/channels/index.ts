@@ -1,4 +1,5 @@
-import type { z } from 'zod'
+import { type Integration, listSecretKeys } from '../../settings/notifier/channel-types.ts'
+import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { alertmanagerIntegration } from './alertmanager.ts'
 import { describeCa } from './ca.ts'
 import { emailIntegration } from './email.ts'
@@ -6,22 +7,17 @@ import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { LogFileChannel } from './log-file.ts'
 import { pagerDutyIntegration } from './pagerduty.ts'
 import { slackIntegration } from './slack.ts'
-import { createSyslogChannel, type SyslogServer } from './syslog.ts'
+import { createSyslogChannel } from './syslog.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook.ts'
 
-/** The netq.yml schema and the redaction of secrets are derived from this list. */
-const INTEGRATION_TYPES = [
-  slackIntegration,
-  pagerDutyIntegration,
-  webhookIntegration,
-  emailIntegration,
-  alertmanagerIntegration,
-]
-
-/** A validated `notifier-integrations` entry, with the keys used in the file. */
-export type Integration = z.infer<IntegrationSchema>
-type IntegrationSchema = ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>
+const INTEGRATION_TYPES: { readonly [Type in Integration['type']]: IntegrationType<Type> } = {
+  slack: slackIntegration,
+  pagerduty: pagerDutyIntegration,
+  webhook: webhookIntegration,
+  email: emailIntegration,
+  alertmanager: alertmanagerIntegration,
+}
 
 /** A destination of notifications: an integration, the log file or a remote syslog server. */
 export type Receiver =
@@ -40,14 +36,6 @@ export function listReceivers(settings: {
     ...(server ? [{ type: 'syslog-server', name: 'syslog-server', server } as const] : []),
     ...settings.integrations,
   ]
-}
-
-/** The schema of one `notifier-integrations` entry of any type. */
-export function integrationSchema(zod: typeof z) {
-  const schemas = INTEGRATION_TYPES.map(({ schema }) => schema(zod)) as unknown as [IntegrationSchema]
-  return zod.discriminatedUnion('type', schemas, {
-    error: `an integration requires a \`type\`, one of ${INTEGRATION_TYPES.map(({ type }) => type).join(', ')}`,
-  })
 }
 
 /** Creates a channel. It does not connect until the first notification. */
@@ -73,25 +61,22 @@ export function applyDefaultProxy(integration: Integration, proxy: string | unde
   return { ...integration, proxy }
 }
 
-export const listSecretKeys = (type: unknown): readonly string[] =>
-  INTEGRATION_TYPES.find((candidate) => candidate.type === type)?.secrets ?? []
-
 /** Matches the credentials in a proxy URL. */
 const URL_CREDENTIALS = /(?<=^\s*https?:[/\\]*)[^/\\].*(?=@)/i
 
 /** Returns an integration's settings as strings, with secrets hidden. */
 export function redactIntegration(integration: Integration): Record<string, string> {
-  const { secrets } = getIntegrationType(integration)
+  const secrets = listSecretKeys(integration.type)
   const redact = (key: string, value: unknown) => {
-    if (secrets.includes(key as never)) return '(hidden)'
+    if (secrets.includes(key)) return '(hidden)'
     if (key === 'ca') return describeCa(String(value))
     return key === 'proxy' ? String(value).replace(URL_CREDENTIALS, '(hidden)') : [value].flat().join(', ')
   }
   return Object.fromEntries(Object.entries(integration).map(([key, value]) => [key, redact(key, value)]))
 }
 
-type AnyIntegrationType = IntegrationType<string, z.ZodType<Integration> & z.ZodObject>
-
-function getIntegrationType({ type }: Integration): AnyIntegrationType {
-  return INTEGRATION_TYPES.find((candidate) => candidate.type === type) as never
+function getIntegrationType<Type extends Integration['type']>(integration: {
+  type: Type
+}): IntegrationType<Type> {
+  return INTEGRATION_TYPES[integration.type]
 }

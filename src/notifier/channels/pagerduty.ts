@@ -1,35 +1,16 @@
 import { AdaptiveBatcher } from './adaptive-batcher.ts'
-import { isCaUnused, UNUSED_CA_ISSUE } from './ca.ts'
 import { HttpPoster } from './http-post.ts'
-import {
-  defineIntegration,
-  httpUrlSchema,
-  integrationEntrySchema,
-  singleLineTextSchema,
-} from './integration-type.ts'
+import type { IntegrationType } from './integration-type.ts'
 import { PagerDutyBacklog, type PagerDutyClient } from './pagerduty-backlog.ts'
 import { PagerDutyBudget, RESERVE_INTERVAL_MS } from './pagerduty-budget.ts'
 import { toPagerDutyEvent } from './pagerduty-format.ts'
-import { proxySchema } from './proxy.ts'
 
 /**
  * Sends to the PagerDuty Events API v2. An event triggers an incident for its subject, and a recovery
  * resolves it.
  */
-export const pagerDutyIntegration = defineIntegration({
-  type: 'pagerduty',
+export const pagerDutyIntegration: IntegrationType<'pagerduty'> = {
   tracksIncidents: true,
-  secrets: ['api_access_key', 'api_integration_key'],
-  schema: (zod) =>
-    integrationEntrySchema(zod, 'pagerduty', {
-      api_integration_key: singleLineTextSchema(zod, 'api_integration_key').describe(
-        "the service's routing key",
-      ),
-      /** Accepted for compatibility with NetQ files and never sent: API v2 needs only the integration key. */
-      api_access_key: singleLineTextSchema(zod, 'api_access_key').describe('not needed').optional(),
-      url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
-      proxy: proxySchema(zod).optional(),
-    }).refine(({ ca, url }) => !isCaUnused(ca, url), UNUSED_CA_ISSUE),
   createChannel(settings, context) {
     const poster = new HttpPoster(settings.url, settings, context)
     const budget = new PagerDutyBudget()
@@ -55,4 +36,4 @@ export const pagerDutyIntegration = defineIntegration({
       close: () => poster.close(),
     }
   },
-})
+}

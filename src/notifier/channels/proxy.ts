@@ -1,13 +1,4 @@
-import type { z } from 'zod'
-import { isProxyVariableIgnored, type ProxyEnvironment, parseProxyUrl } from '../../http/client/proxy.ts'
-import { singleLineTextSchema } from './integration-type.ts'
-
-/** The `proxy` setting: a proxy URL, or `none` to connect directly. */
-export function proxySchema(zod: typeof z) {
-  return singleLineTextSchema(zod, 'proxy').refine((value) => value === 'none' || parseProxyUrl(value), {
-    error: '`proxy` must be an http:// or https:// proxy URL such as http://10.0.0.1:3128, or none',
-  })
-}
+import { isProxyVariableIgnored, type ProxyEnvironment } from '../../http/client/proxy.ts'
 
 /** Returns a warning for each variable that is skipped. It omits the value, which can hold a password. */
 export function listProxyWarnings(env: ProxyEnvironment): string[] {

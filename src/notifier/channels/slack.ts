@@ -1,13 +1,6 @@
 import { createBatchingChannel, type DeliveryResult } from './adaptive-batcher.ts'
-import { isCaUnused, UNUSED_CA_ISSUE } from './ca.ts'
 import { HttpPoster } from './http-post.ts'
-import {
-  defineIntegration,
-  httpUrlSchema,
-  integrationEntrySchema,
-  singleLineTextSchema,
-} from './integration-type.ts'
-import { proxySchema } from './proxy.ts'
+import type { IntegrationType } from './integration-type.ts'
 import { buildSlackBlocks, formatSlackText } from './slack-format.ts'
 import type { Notification } from './types.ts'
 
@@ -15,16 +8,7 @@ import type { Notification } from './types.ts'
 const MAX_FAILURES_WITH_BLOCKS = 2
 
 /** Sends all pending events as one message, because a Slack webhook accepts about one per second. */
-export const slackIntegration = defineIntegration({
-  type: 'slack',
-  secrets: ['webhook', 'url'],
-  schema: (zod) =>
-    integrationEntrySchema(zod, 'slack', {
-      webhook: httpUrlSchema(zod, 'webhook').describe("the URL of Slack's incoming webhook"),
-      tag: singleLineTextSchema(zod, 'tag').describe('appended to every message, such as @netops').optional(),
-      url: httpUrlSchema(zod, 'url').describe('a relay to post to instead').optional(),
-      proxy: proxySchema(zod).optional(),
-    }).refine(({ ca, url, webhook }) => !isCaUnused(ca, url ?? webhook), UNUSED_CA_ISSUE),
+export const slackIntegration: IntegrationType<'slack'> = {
   createChannel(settings, context) {
     const { webhook, url, tag } = settings
     const poster = new HttpPoster(url ?? webhook, settings, context)
@@ -41,4 +25,4 @@ export const slackIntegration = defineIntegration({
     }
     return createBatchingChannel(deliver, () => poster.close())
   },
-})
+}

@@ -2,16 +2,9 @@ import { createHmac } from 'node:crypto'
 import type { AlertDetails } from '../../contracts/events/notifications.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
-import { isCaUnused, UNUSED_CA_ISSUE } from './ca.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
 import { HttpPoster } from './http-post.ts'
-import {
-  defineIntegration,
-  httpUrlSchema,
-  integrationEntrySchema,
-  singleLineTextSchema,
-} from './integration-type.ts'
-import { proxySchema } from './proxy.ts'
+import type { IntegrationType } from './integration-type.ts'
 import type { Notification } from './types.ts'
 
 /**
@@ -24,15 +17,7 @@ import type { Notification } from './types.ts'
  * An event can arrive twice, after a lost response or a failover, so receivers should deduplicate by `id`.
  * Any 2xx status accepts all events unless the body reports an error (see `classifyResponse`).
  */
-export const webhookIntegration = defineIntegration({
-  type: 'webhook',
-  secrets: ['url', 'secret'],
-  schema: (zod) =>
-    integrationEntrySchema(zod, 'webhook', {
-      url: httpUrlSchema(zod, 'url'),
-      secret: singleLineTextSchema(zod, 'secret', 16).describe('the HMAC key, of 16 or more characters'),
-      proxy: proxySchema(zod).optional(),
-    }).refine(({ ca, url }) => !isCaUnused(ca, url), UNUSED_CA_ISSUE),
+export const webhookIntegration: IntegrationType<'webhook'> = {
   createChannel(settings, context) {
     const poster = new HttpPoster(settings.url, settings, context)
     return createBatchingChannel(
@@ -45,7 +30,7 @@ export const webhookIntegration = defineIntegration({
       () => poster.close(),
     )
   },
-})
+}
 
 function toWebhookEvent({ event, filter }: Notification) {
   const { id, hostname, type, severity, message, subject, recovers } = event

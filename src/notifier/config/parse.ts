@@ -14,11 +14,12 @@ import type { FilterRule } from '../../contracts/events/notifications.ts'
 import { type Silence, toSilence } from '../../contracts/events/silence.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { normalizeChannelSpellings } from '../../settings/notifier/channel-spellings.ts'
+import type { Integration } from '../../settings/notifier/channel-types.ts'
 import { findRuleProblem } from '../../settings/notifier/rule-problems.ts'
 import type { NotifierConfigFile } from '../../settings/notifier/schema.ts'
+import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
-import { applyDefaultProxy, type Integration } from '../channels/index.ts'
-import type { SyslogServer } from '../channels/syslog.ts'
+import { applyDefaultProxy } from '../channels/index.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {

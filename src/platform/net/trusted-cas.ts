@@ -1,11 +1,10 @@
-import { X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { attempt } from '../../attempt.ts'
+import { CERTIFICATE_PATTERN, parseCertificates } from '../../text/net/certificates.ts'
 
 /** The file that `update-ca-certificates` writes. */
 const SYSTEM_BUNDLE = '/etc/ssl/certs/ca-certificates.crt'
-const CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 let loadedVersion: string | undefined
 
@@ -23,9 +22,4 @@ export function trustSystemCas(): void {
   const systemPems = pems.filter((pem) => nodePems.has(pem) || parseCertificates(pem))
   setDefaultCACertificates([...nodePems, ...systemPems])
   loadedVersion = version
-}
-
-/** Returns the certificates in a PEM text, or undefined if it has none or an invalid one. */
-export function parseCertificates(text: string): X509Certificate[] | undefined {
-  return attempt(() => text.match(CERTIFICATE_PATTERN)?.map((pem) => new X509Certificate(pem)), undefined)
 }

@@ -10,9 +10,9 @@ import {
   formatAuditSource,
   formatAuditUser,
 } from '../../contracts/events/audit.ts'
-import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
 import { frameSyslogMessage, UdpSyslogChannel } from '../../notifier/channels/syslog.ts'
 import { encodeSyslogMessage } from '../../notifier/channels/syslog-format.ts'
+import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 
 const TIMEOUT_MS = 10_000
 const MIN_LINGER_MS = 200

@@ -5,18 +5,21 @@ import {
   FILTER_RULE_KEYS,
   type FilterRule,
   type FilterRuleKey,
+  SEVERITIES,
 } from '../../contracts/events/notifications.ts'
 import { WEEK_MS } from '../../contracts/events/silence.ts'
-import { integrationSchema } from '../../notifier/channels/index.ts'
-import { proxySchema } from '../../notifier/channels/proxy.ts'
-import { syslogServerSchema } from '../../notifier/channels/syslog.ts'
-import { SEVERITIES } from '../../notifier/channels/types.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { findZoneOffset } from '../../text/parse/timestamp.ts'
+import { integrationSchema } from './channel-types.ts'
+import { proxySchema } from './field-schemas.ts'
+import { syslogServerSchema } from './syslog-server.ts'
 
-/** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
+/**
+ * The schema of the notifier's sections of netq.yml. Checks that span entries are in
+ * notifier/config/parse.ts.
+ */
 export function notifierFileSchema(zod: typeof z): FileSchema {
   fileSchema ??= buildFileSchema(zod)
   return fileSchema

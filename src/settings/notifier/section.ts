@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { NotifierSection } from '../../config/yaml-validation.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
-import { listReceivers, listSecretKeys } from '../../notifier/channels/index.ts'
+import { listReceivers } from '../../notifier/channels/index.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'
 import { isSecretReference } from '../framework/configuration.ts'
@@ -15,6 +15,7 @@ import {
   type StoredHash,
 } from '../framework/server/section.ts'
 import { splitMailServer } from './channel-spellings.ts'
+import { listSecretKeys } from './channel-types.ts'
 import { findRuleProblem } from './rule-problems.ts'
 import { notifierFileSchema } from './schema.ts'
 

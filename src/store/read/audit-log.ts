@@ -1,5 +1,5 @@
 import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../contracts/events/audit.ts'
-import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
+import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import { type LimitOverrides, resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { AuditSyslog } from '../../../contracts/protocol/audit.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import {
   type LocalStoreDeps,
@@ -14,6 +13,7 @@ import { readAuditState } from '../../../store/read/audit-log.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
+import type { AuditSyslog } from '../schema.ts'
 import { deleteAuditSyslog, setAuditSyslog } from '../section.ts'
 
 /** Registers the routes of `netq config ts set|del|show audit-syslog`. */

@@ -1,7 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
@@ -12,6 +11,7 @@ import { listRedirectUris } from '../../../server/auth/sso/redirect-uris.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
+import { parseCertificates } from '../../../text/net/certificates.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
 import { SSO_RECORD_NAME, type SsoSetting, ssoSetting } from '../schema.ts'

@@ -2,9 +2,10 @@ import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:net'
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { chooseGreetingName } from '../../../../src/notifier/channels/mail-greeting.ts'
 import type { Channel } from '../../../../src/notifier/channels/types.ts'
+import type { Integration } from '../../../../src/settings/notifier/channel-types.ts'
 import { createSelfSigned, installSystemCas } from '../../../support/notifier/certificate.ts'
 import {
   alertNotification,

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { classifyResponse } from '../../../../src/notifier/channels/classify-response.ts'
-import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
+import type { Integration } from '../../../../src/settings/notifier/channel-types.ts'
 import { createChannelContext, notifications, startHttpReceiver } from '../../../support/notifier/receiver.ts'
 import { caseFixture } from '../../../support/tables/fixtures.ts'
 
