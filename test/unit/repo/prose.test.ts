@@ -163,7 +163,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
   'src/notifier/config/parse.ts': { why: "a value in NetQ's netq.yml", literals: ['/^debug$/i'] },
-  'src/query/checks/custom/conditions.ts': { why: 'condition syntax', literals: ['*'] },
+  'src/settings/custom-checks/conditions.ts': { why: 'condition syntax', literals: ['*'] },
   'src/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
   'src/support/redact.ts': { why: 'configuration keys', literals: ['*'] },
 }

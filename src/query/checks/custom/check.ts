@@ -1,5 +1,6 @@
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../../contracts/queries/check-specs.ts'
+import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
@@ -13,7 +14,6 @@ import {
   NODE_SUMMARY_COUNTERS,
   type TestFinding,
 } from '../../../validation/engine/types.ts'
-import { compileConditions, splitHostPatterns } from './conditions.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */

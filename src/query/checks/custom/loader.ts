@@ -11,6 +11,7 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
+import { parseWrittenCondition, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import type { CustomCheck, CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
 import { getFieldType, type Table } from '../../../tables/core/table.ts'
@@ -18,7 +19,6 @@ import { findTable, publicTables } from '../../../tables/index.ts'
 import { findSelectorProblem, isNodePattern } from '../../../text/net/node-selector.ts'
 import { approximateRegex } from '../../../text/parse/glob-suggestions.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
-import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
 const MAX_CHECKS = 100
 /** Bounds the single request in which a server distributes all its checks. */

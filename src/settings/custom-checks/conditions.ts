@@ -1,13 +1,13 @@
-import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
-import type { FieldType, Row } from '../../../tables/core/table.ts'
-import { parseBooleanWord } from '../../../text/parse/boolean-word.ts'
+import { normalizeSpaces } from '../../config/text-decoding.ts'
+import type { FieldType, Row } from '../../tables/core/table.ts'
+import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
 import {
   compileFilterCondition,
   formatConditionValue,
   validateFilterCondition,
-} from '../../../text/parse/filter-condition.ts'
-import { isGlobPattern } from '../../../text/parse/glob.ts'
+} from '../../text/parse/filter-condition.ts'
+import { isGlobPattern } from '../../text/parse/glob.ts'
+import type { CustomTableCheck } from './schema.ts'
 
 /** Splits at separators outside a glob's brackets. */
 const LIST_SEPARATOR = /\s*,\s*(?![^[]*\])/
