@@ -1,43 +1,15 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { AdminActionResult, AdminActionStep } from '../../src/contracts/protocol/console-api.ts'
+import type {
+  ActionField,
+  AdminAction,
+  AdminActionResult,
+  AdminActionStep,
+  FieldValues,
+} from '../../src/contracts/protocol/console-api.ts'
 import { runAdminAction, useCompletions } from '../lib/command-client.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
 import { useInitialFocus } from '../lib/use-initial-focus.ts'
 import { StatusBadge, type StatusLevel } from './common.tsx'
-
-interface ActionField {
-  readonly label: string
-  /** Initial value. */
-  readonly value?: string
-  readonly hint?: string
-  /** Suggested values; alternatively, `completeAfter` fetches the completions that follow these CLI words. */
-  readonly suggestions?: readonly string[]
-  readonly completeAfter?: readonly string[]
-  readonly optional?: true
-}
-
-type FieldValues = Readonly<Record<string, string>>
-
-/** An administrative action: a `netq` command, and the form fields that supply its arguments. */
-export interface AdminAction {
-  /** In the imperative: `Switch over to 10.0.0.6`. */
-  readonly title: string
-  /** One or two sentences on the effect of the action. */
-  readonly description?: string
-  readonly fields?: Readonly<Record<string, ActionField>>
-  /** Builds the command line, without `netq`. */
-  toWords(values: FieldValues): readonly string[]
-  /** A command that must succeed before that one runs. */
-  readonly firstWords?: readonly string[]
-  /** A recommended command that also runs before it, unless the user clears its checkbox. */
-  readonly offer?: { readonly label: string; readonly words: readonly string[] }
-  /** The command supports a preview, which the user must see before applying it. */
-  readonly hasPreview?: true
-  /** Styles the submit button as a warning. */
-  readonly isDestructive?: true
-  /** Returns true for a step of the preview that advises against the action. */
-  isObjection?(step: AdminActionStep): boolean
-}
 
 interface ActionRun {
   readonly isPreview: boolean

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks'
 import { formatRule } from '../../src/contracts/events/notifications.ts'
 import type { SilenceJson } from '../../src/contracts/events/silence.ts'
+import type { AdminAction } from '../../src/contracts/protocol/console-api.ts'
 import { useMayOperate } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { formatAbsoluteTime } from '../lib/time-text.ts'
 import { coversWholeNode, useSilences } from '../lib/use-silences.ts'
-import { type AdminAction, AdminActionForm } from './action-form.tsx'
+import { AdminActionForm } from './action-form.tsx'
 
 const toOption = (keyword: string, value = '') => (value.trim() === '' ? [] : [keyword, value.trim()])
 

@@ -93,7 +93,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
   'src/settings/framework/server/unresolved-secrets.ts': { why: 'formats of secrets', literals: ['*'] },
-  'src/platform/net/trusted-cas.ts': { why: 'PEM', literals: ['*'] },
   'src/settings/notifier/field-schemas.ts': { why: 'PEM', literals: ['PRIVATE KEY-----'] },
   'src/notifier/channels/smtp-errors.ts': { why: 'SMTP commands and replies', literals: ['*'] },
   'src/server/backup/files.ts': {

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { type ApiAlert, isFiring } from '../../../src/contracts/alerts/api-alerts.ts'
-import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import type { AdminAction } from '../../../src/contracts/protocol/console-api.ts'
+import { AdminActionForm } from '../../components/action-form.tsx'
 import { useMayOperate } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { useLiveAlerts } from './use-alerts.tsx'

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { ChangeSummaryJson } from '../../../src/contracts/change-gate/change.ts'
-import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import type { AdminAction } from '../../../src/contracts/protocol/console-api.ts'
+import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'

@@ -1,10 +1,12 @@
 import type {
+  AdminAction,
   ConsoleClusterStatus,
   ConsoleServerStatus,
   ConsoleSession,
 } from '../../../src/contracts/protocol/console-api.ts'
 import { isSsoUser } from '../../../src/contracts/protocol/roles.ts'
-import type { AdminAction } from '../../components/action-form.tsx'
+import { APPROVE_AGENT_ACTION } from '../../../src/settings/enrollment/forms.ts'
+import { TEST_CHANNEL_ACTION } from '../../../src/settings/notifier/forms.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { createSilenceAction } from '../../components/node-silences.tsx'
 import { useSession } from '../../lib/api.ts'
@@ -60,39 +62,12 @@ interface ActionGroup {
 const COMMON_GROUPS: readonly ActionGroup[] = [
   {
     title: 'Notifications',
-    actions: [
-      {
-        title: 'Test a channel',
-        description: 'Sends one test notification to the channel.',
-        fields: { integration: { label: 'Channel', completeAfter: [...CONFIG_TS, 'notifier', 'test'] } },
-        toWords: ({ integration = '' }) => [...CONFIG_TS, 'notifier', 'test', integration],
-      },
-      createSilenceAction(),
-    ],
+    actions: [TEST_CHANNEL_ACTION, createSilenceAction()],
   },
   {
     title: 'Agents',
     actions: [
-      {
-        title: 'Approve an agent',
-        description:
-          'Allows the pending agent of a new or reinstalled node to report under its requested hostname.',
-        fields: {
-          host: { label: 'Host', completeAfter: [...CONFIG_TS, 'accept', 'agent'] },
-          // Required: otherwise another agent could claim the name between the preview and the confirmation.
-          fingerprint: { label: 'Fingerprint', hint: 'see: netq config ts show enrollment' },
-        },
-        toWords: ({ host = '', fingerprint = '' }) => [
-          ...CONFIG_TS,
-          'accept',
-          'agent',
-          host,
-          'fingerprint',
-          fingerprint,
-        ],
-        hasPreview: true,
-        isDestructive: true,
-      },
+      APPROVE_AGENT_ACTION,
       {
         title: 'Decommission a host',
         description: 'Removes the host from all views. Its history is kept.',

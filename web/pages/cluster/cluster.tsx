@@ -3,11 +3,11 @@ import type {
   ConsoleClusterStatus,
   ConsoleServerStatus,
 } from '../../../src/contracts/protocol/console-api.ts'
-import { CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
+import { type AdminAction, CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { formatEndpoint } from '../../../src/text/net/endpoint.ts'
-import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import {
   HostLink,

@@ -1,54 +1,9 @@
 import { useState } from 'preact/hooks'
-import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import type { AdminAction } from '../../../src/contracts/protocol/console-api.ts'
+import { buildSuppressAction, buildUnsuppressAction } from '../../../src/settings/suppressions/forms.ts'
+import { AdminActionForm } from '../../components/action-form.tsx'
 import { useSession } from '../../lib/api.ts'
 import type { ApiResponse, ApiRow } from '../../lib/api-rows.ts'
-
-const CONFIG_TS = ['config', 'ts'] as const
-
-const toDefaultName = (check: string, host: string) =>
-  `${check}-${host === '' ? 'all' : host}`.replaceAll(/[^\w.-]/g, '_').slice(0, 64)
-
-const optionalWords = (word: string, value = '') => (value === '' ? [] : [word, value])
-
-function buildSuppressAction(check: string, hosts: readonly string[]): AdminAction {
-  return {
-    title: 'Suppress failures',
-    description:
-      'Matching failures are listed as suppressed and not counted. If no duration is set, they stay suppressed until they change.',
-    fields: {
-      host: {
-        label: 'Host',
-        value: hosts.length === 1 ? hosts[0]! : '',
-        hint: 'all',
-        suggestions: hosts,
-        optional: true,
-      },
-      about: { label: 'Failing object', hint: "all, or swp51, 'spine*'", optional: true },
-      span: { label: 'Duration', value: '2h', hint: 'until it changes', optional: true },
-      name: {
-        label: 'Name',
-        hint: toDefaultName(check, hosts.length === 1 ? hosts[0]! : ''),
-        optional: true,
-      },
-    },
-    toWords: ({ host = '', about, span, name }) => [
-      ...[...CONFIG_TS, 'add', 'suppression', name || toDefaultName(check, host), 'check', check],
-      ...[
-        ...optionalWords('hostname', host),
-        ...optionalWords('about', about),
-        ...optionalWords('for', span),
-      ],
-    ],
-  }
-}
-
-function buildUnsuppressAction(names: readonly string[]): AdminAction {
-  return {
-    title: 'Remove a suppression',
-    fields: { name: { label: 'Suppression', value: names[0]!, suggestions: names } },
-    toWords: ({ name = '' }) => [...CONFIG_TS, 'del', 'suppression', name],
-  }
-}
 
 /** Lists the distinct non-empty values of a field. */
 const listDistinct = (rows: unknown, field: string) => [
