@@ -1,13 +1,13 @@
 /** The configuration file does not have this setting, because an API token may apply a file. */
 
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
-import { auditSyslogSchema } from '../../contracts/protocol/audit.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { parseCertificates } from '../../platform/net/trusted-cas.ts'
-import { isUnicastAddress } from '../../platform/net/unicast.ts'
 import { readAuditState } from '../../store/read/audit-log.ts'
+import { parseCertificates } from '../../text/net/certificates.ts'
+import { isUnicastAddress } from '../../text/net/unicast.ts'
 import type { EditContext } from '../framework/server/section.ts'
+import type { AuditSyslog } from './schema.ts'
+import { auditSyslogSchema } from './schema.ts'
 
 export async function setAuditSyslog(
   { requireProtocol, write }: EditContext,
