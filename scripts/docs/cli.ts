@@ -198,6 +198,12 @@ const SECTIONS: readonly Section[] = [
     ),
   },
   {
+    title: 'Other settings',
+    // A new setting is listed here, unless an earlier pattern takes it.
+    pattern: /^config ts (add|set|show|del) /,
+    intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
+  },
+  {
     title: 'AI assistants',
     pattern: /^mcp$/,
     intro: 'An assistant starts this command itself. See the [guide](../guides/mcp.md).',
@@ -253,7 +259,7 @@ export const getCommandName = (command: Pick<CliCommand, 'usage'>) =>
 
 export function renderCliPage(): string {
   const commands = listDocumentedCommands()
-  const sections = assignToSections(SECTIONS, commands, getBareUsage)
+  const sections = assignToSections(SECTIONS, commands, getBareUsage).filter(({ items }) => items.length > 0)
   return page(
     'Command-line reference',
     prose(`This page lists every \`netq\` command. Queries work on every server and node. On the command line,

@@ -110,6 +110,7 @@
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
+| CONTROL <setting>        | HASH   | <name>                | a record of any other named setting, as JSON
 | CONTROL devices          | HASH   | <host>                | a polled device, as JSON (settings/devices/schema.ts)
 | CONTROL profiles         | HASH   | <name>                | an operator's hardware profile, as JSON
 | CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON

@@ -21,6 +21,13 @@ it('each row of the key schema in prelude.lua is one line of four cells', () => 
   expect(lines.filter((line) => !/^(\| [^|]+){4}$/.test(line))).toEqual([])
 })
 
+/** These have a row of their own. The row `CONTROL <setting>` stands for all later named settings. */
+const DESCRIBED_SETTING_KEYS = [
+  ...['tokens', 'recipients', 'sso', 'planned-changes', 'moments'],
+  ...['sites', 'suppressions', 'validations', 'thresholds'],
+]
+const documented = rows.flatMap(([key]) => (key && key !== 'CONTROL <setting>' ? [toKeyStart(key)] : []))
+
 it('the key schema lists exactly the keys that the code uses', () => {
   const lua = globSync('*.lua', { cwd: directory }).map(read).join('\n')
   const inLua = [...lua.matchAll(/(DATA|CONTROL) \.\. '([\w:-]+)'/g)].map(([, area, name]) =>
@@ -30,8 +37,14 @@ it('the key schema lists exactly the keys that the code uses', () => {
   const inReaders = Object.values(keys).map((key) =>
     toKeyStart(typeof key === 'string' ? key : key('<', '<')),
   )
-  const documented = rows.flatMap(([key]) => (key ? [toKeyStart(key)] : []))
-  expect(new Set(documented)).toEqual(new Set([...inLua, ...inReaders, ...STORED_SETTINGS.map(namedSetting)]))
+  const described = STORED_SETTINGS.filter(({ key }) => DESCRIBED_SETTING_KEYS.includes(key))
+  expect(new Set(documented)).toEqual(new Set([...inLua, ...inReaders, ...described.map(namedSetting)]))
+})
+
+it('no named setting takes a key that is in use', () => {
+  const later = STORED_SETTINGS.filter(({ key }) => !DESCRIBED_SETTING_KEYS.includes(key))
+  expect(later.filter(({ key }) => documented.includes(`c:${key}`))).toEqual([])
+  expect(new Set(STORED_SETTINGS.map(({ key }) => key)).size).toBe(STORED_SETTINGS.length)
 })
 
 it('no scalar setting overwrites another field of the cluster hash', () => {
