@@ -22,10 +22,9 @@ import { decodeCursor } from '../core/page-cursor.ts'
 import { parseAroundTime } from '../core/time-range.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import { QueryExecutor, type TimestampedQuery } from './executor.ts'
-import type { IndexSelector } from './index-proxy.ts'
 import { noteNodeCount, scheduleMemoryControl } from './memory.ts'
 import { queryHandlers } from './registry.ts'
-import { getModelHeapMib, QueryWorker } from './worker-client.ts'
+import { getModelHeapMib, type IndexSelector, QueryWorker } from './worker-client.ts'
 import { WorkerPool } from './worker-pool.ts'
 
 /** The rows that a streamed result typically holds, for the budget of responses in flight. */

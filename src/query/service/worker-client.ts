@@ -1,17 +1,20 @@
-import { on } from 'node:events'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import { Worker } from 'node:worker_threads'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { UnexpectedError } from '../../http/unexpected-error.ts'
+import { ChannelError } from '../../platform/channel/channel.ts'
+import { ThreadChannel } from '../../platform/channel/thread-channel.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { describeUnexpectedError, type Logger } from '../../platform/log.ts'
+import type { IndexRequest, IndexSelection } from '../../store/read/key-index.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import type { ServerPathsAndAddress, TimestampedQuery } from './executor.ts'
-import { type IndexSelector, serveIndexProxy } from './index-proxy.ts'
-import type { WorkerQueryResult, WorkerReply, WorkerScrapeResult, WorkerTask } from './worker.ts'
+import type { IndexCalls, TaskCalls, WorkerQueryResult, WorkerScrapeResult } from './worker.ts'
+
+export type IndexSelector = (request: IndexRequest) => Promise<IndexSelection>
 
 /** Time limit per query, and heap limit in MiB. */
 export const DEFAULT_LIMITS: { seconds: number; memory: number; idleMs?: number } = {
@@ -23,11 +26,7 @@ export const DEFAULT_LIMITS: { seconds: number; memory: number; idleMs?: number 
 export const getModelHeapMib = (usableBytes: number): number =>
   Math.max(DEFAULT_LIMITS.memory, Math.floor(usableBytes / 4 / 2 ** 20))
 
-/**
- * The heap is polled and V8's own limit is set well above ours, because V8 usually aborts the whole process
- * when a worker runs out of heap.
- */
-const HEAP_POLL_INTERVAL_MS = 250
+/** V8's own limit is well above the one that the channel polls, because reaching it aborts the process. */
 const HEAP_HEADROOM_MIB = 2048
 /** With V8's default, any long scan grows each thread by over 100 MB of garbage. */
 const YOUNG_HEAP_MIB = 48
@@ -49,12 +48,9 @@ export class QueryWorker {
   private readonly log: Pick<Logger, 'error'>
   private readonly limits: typeof DEFAULT_LIMITS
   private readonly scriptPath: string
-  private thread: Worker | undefined
+  private thread: ThreadChannel<TaskCalls, IndexCalls> | undefined
   /** The results that the thread is still streaming. */
   private readonly streams = new Set<Readable>()
-  /** Aborts the tasks that are running, by ID. */
-  private readonly tasks = new Map<number, AbortController>()
-  private taskCount = 0
   private idleTimer: NodeJS.Timeout | undefined
 
   constructor(
@@ -84,22 +80,25 @@ export class QueryWorker {
   }
 
   close(): void {
-    this.stopThread()
+    void this.thread?.close()
   }
 
-  private async run<T extends WorkerQueryResult | WorkerScrapeResult>(task: WorkerTask): Promise<T> {
+  private async run<T extends WorkerQueryResult | WorkerScrapeResult>(
+    task: TaskCalls['request'],
+  ): Promise<T> {
     clearTimeout(this.idleTimer)
     this.thread ??= this.startThread()
-    const id = this.taskCount++
-    this.thread.postMessage({ ...task, id })
-    const reply = await this.waitForReply(this.thread, id)
-    this.isHeavy ||= 'isHeavy' in reply && reply.isHeavy === true
+    const { seconds, memory } = this.limits
+    const reply = await this.thread
+      .call(task, { timeoutMs: 1000 * seconds, heapMib: memory })
+      .catch((error: unknown) => Promise.reject(explainFailure(error, seconds, memory)))
+    this.isHeavy ||= reply.isHeavy
     clearTimeout(this.idleTimer)
     this.idleTimer = setTimeout(() => {
-      if (this.streams.size + this.tasks.size > 0) this.idleTimer?.refresh()
-      else this.stopThread()
+      if (this.streams.size > 0 || this.thread?.isIdle === false) this.idleTimer?.refresh()
+      else this.close()
     }, this.limits.idleMs ?? IDLE_STOP_MS).unref()
-    if ('response' in reply || 'metrics' in reply) return reply as T
+    if ('response' in reply || 'metrics' in reply) return reply as T & typeof reply
     if ('apiError' in reply) throw new ApiError(reply.apiError)
     throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)
   }
@@ -120,68 +119,44 @@ export class QueryWorker {
     })
   }
 
-  private failStreams(): void {
-    for (const stream of this.streams) stream.destroy(new Error('the query worker stopped'))
-  }
-
-  private stopThread(): void {
-    clearTimeout(this.idleTimer)
-    this.failStreams()
-    for (const task of this.tasks.values()) task.abort(new Error('the query worker stopped'))
-    void this.thread?.terminate()
-    this.isHeavy = false
-    this.thread = undefined
-  }
-
-  private startThread(): Worker {
-    const thread = new Worker(this.scriptPath, {
+  private startThread(): ThreadChannel<TaskCalls, IndexCalls> {
+    const worker = new Worker(this.scriptPath, {
       workerData: this.location,
       resourceLimits: {
         maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB,
         maxYoungGenerationSizeMb: YOUNG_HEAP_MIB,
       },
     })
-    serveIndexProxy(thread, async (request) => this.selectIndexed?.(request) ?? new Map())
-    // A crash during a query fails that query. After one between queries, the next query starts a new thread.
-    thread.on('error', (error) => {
-      if (this.tasks.size === 0)
-        this.log.error(`an idle query worker crashed: ${describeUnexpectedError(error)}`)
+    const thread = new ThreadChannel<TaskCalls, IndexCalls>(worker)
+    thread.serve(async ({ indexRequest }, reply) => {
+      try {
+        reply({ selection: (await this.selectIndexed?.(indexRequest)) ?? new Map() })
+      } catch {
+        // The thread then scans, and reports any error of the store.
+        reply({ selection: new Map() })
+      }
     })
-    thread.once('exit', () => {
-      if (this.thread !== thread) return
+    // The next query starts a new thread.
+    thread.onEnd = ({ failure, cause }, wasIdle) => {
+      if (failure === 'crash' && wasIdle)
+        this.log.error(`an idle query worker crashed: ${describeUnexpectedError(cause)}`)
+      clearTimeout(this.idleTimer)
+      for (const stream of this.streams) stream.destroy(new Error('the query worker stopped'))
+      this.isHeavy = false
       this.thread = undefined
-      this.failStreams()
-    })
+    }
     return thread
   }
+}
 
-  private async waitForReply(thread: Worker, id: number): Promise<WorkerReply> {
-    const { seconds, memory } = this.limits
-    const controller = new AbortController()
-    const abort = (limit: string) => controller.abort(new ApiError(apiErrors.create('takes-long', { limit })))
-    // Neither timer keeps netqd alive.
-    const deadlineTimer = setTimeout(() => abort(`${seconds} s`), 1000 * seconds).unref()
-    const heapTimer = setInterval(async () => {
-      // This fails if the thread has exited meanwhile.
-      const heap = await thread.getHeapStatistics().catch(() => undefined)
-      if (heap && heap.used_heap_size > memory * 2 ** 20) abort(`${memory} MiB`)
-    }, HEAP_POLL_INTERVAL_MS).unref()
-    this.tasks.set(id, controller)
-    try {
-      for await (const [reply] of on(thread, 'message', { signal: controller.signal }))
-        if (reply.id === id) return reply as WorkerReply
-      throw new UnexpectedError('the query worker stopped replying')
-    } catch (error) {
-      this.tasks.delete(id)
-      if (this.thread === thread) this.stopThread()
-      if (controller.signal.aborted) throw controller.signal.reason
-      // Node reports a lack of memory or threads as ERR_WORKER_*. Anything else is an uncaught exception.
-      if ((error as NodeJS.ErrnoException | null)?.code?.startsWith('ERR_WORKER_')) throw error
-      throw new UnexpectedError('the query worker crashed', { cause: error })
-    } finally {
-      this.tasks.delete(id)
-      clearTimeout(deadlineTimer)
-      clearInterval(heapTimer)
-    }
-  }
+function explainFailure(error: unknown, seconds: number, memoryMib: number): unknown {
+  if (!(error instanceof ChannelError)) return error
+  const { failure, cause } = error
+  if (failure === 'timeout') return new ApiError(apiErrors.create('takes-long', { limit: `${seconds} s` }))
+  if (failure === 'memory') return new ApiError(apiErrors.create('takes-long', { limit: `${memoryMib} MiB` }))
+  if (failure === 'closed') return new Error('the query worker stopped')
+  if (failure === 'exit') return new UnexpectedError('the query worker stopped replying')
+  // Node reports a lack of memory or threads as ERR_WORKER_*. Anything else is an uncaught exception.
+  if ((cause as NodeJS.ErrnoException | null)?.code?.startsWith('ERR_WORKER_')) return cause
+  return new UnexpectedError('the query worker crashed', { cause })
 }

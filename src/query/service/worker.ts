@@ -3,14 +3,15 @@ import type { MessagePort } from 'node:worker_threads'
 import { ApiError, type ErrorValue } from '../../contracts/messages/errors.ts'
 import { hasLiveModel } from '../../contracts/queries/specs.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
+import { ThreadChannel } from '../../platform/channel/thread-channel.ts'
 import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
+import type { IndexRequest, IndexSelection } from '../../store/read/key-index.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import { type ScrapeRequest, scrapeStore } from '../metrics/scrape.ts'
 import { QueryExecutor, type ServerPathsAndAddress, type TimestampedQuery } from './executor.ts'
-import { createIndexProxy } from './index-proxy.ts'
 import { HEAVY_HEAP_BYTES, measureHeap, releaseGarbage } from './memory.ts'
 
-export type WorkerTask = TimestampedQuery | { readonly scrape: ScrapeRequest }
+type WorkerTask = TimestampedQuery | { readonly scrape: ScrapeRequest }
 
 export interface WorkerQueryResult {
   readonly response: SerializedQueryResult
@@ -21,17 +22,32 @@ export interface WorkerScrapeResult {
   readonly metrics: Uint8Array
 }
 
-/** A result, an API error, the message of an outage, or a bug with its stack. Sent with the task's ID. */
-export type WorkerReply =
+/** A result, an API error, the message of an outage, or a bug with its stack. */
+type WorkerReply =
   | WorkerQueryResult
   | WorkerScrapeResult
   | { readonly apiError: ErrorValue }
   | { readonly outage: string }
   | { readonly bug: string }
 
+/** The calls of the main thread. For `isHeavy`, see QueryWorker. */
+export interface TaskCalls {
+  readonly request: WorkerTask
+  readonly reply: WorkerReply & { readonly isHeavy: boolean }
+}
+
+/** The calls of a worker thread to the main thread's key index, which is too large to hold twice. */
+export interface IndexCalls {
+  readonly request: { readonly indexRequest: IndexRequest }
+  readonly reply: { readonly selection: IndexSelection }
+}
+
 /** Runs in the worker thread and executes the queries and scrapes that arrive on the port. */
 export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAddress): void {
-  const executor = new QueryExecutor(location, createIndexProxy(port))
+  const channel = new ThreadChannel<IndexCalls, TaskCalls>(port)
+  const executor = new QueryExecutor(location, {
+    select: async (_, indexRequest) => (await channel.call({ indexRequest })).selection,
+  })
   const handleTask = async (task: WorkerTask): Promise<WorkerReply> => {
     try {
       if ('scrape' in task)
@@ -45,15 +61,12 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
         : { outage: errorMessage(error) }
     }
   }
-  port.on('message', async (task: WorkerTask & { readonly id: number }) => {
+  channel.serve(async (task, reply) => {
     const isRecurring = 'scrape' in task || hasLiveModel(task.request)
-    const reply = {
-      ...(await handleTask(task)),
-      id: task.id,
-      isHeavy: isRecurring && measureHeap() >= HEAVY_HEAP_BYTES,
-    }
+    const result = await handleTask(task)
+    const isHeavy = isRecurring && measureHeap() >= HEAVY_HEAP_BYTES
     // A transferred stream keeps its backpressure.
-    port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
+    reply({ ...result, isHeavy }, 'stream' in result ? [result.stream!] : [])
     releaseGarbage(isRecurring)
   })
 }

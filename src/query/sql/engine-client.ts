@@ -1,9 +1,8 @@
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { ChannelError } from '../../platform/channel/channel.ts'
+import { ChildChannel } from '../../platform/channel/child-channel.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
 import type { SqlValue } from './types.ts'
@@ -47,50 +46,34 @@ export async function runSqlInSandbox(
     cwd: '/',
     stdio: ['pipe', 'pipe', 'ignore'],
   })
-  let hasTimedOut = false
-  const timer = setTimeout(() => {
-    hasTimedOut = true
-    child.kill('SIGKILL')
-  }, 1000 * seconds)
-  // Spawn and pipe errors are reported through the child's exit.
-  child.stdin.on('error', () => {})
-  child.on('error', () => {})
-  const closed = new Promise((resolve) => child.once('close', resolve))
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  const createLimitError = () =>
-    new ApiError(apiErrors.create('takes-long', { limit: hasTimedOut ? `${seconds} s` : `${memory} MiB` }))
+  const channel = new ChildChannel<SqlRequest, SqlEngineMessage>(child)
+  const timer = setTimeout(() => channel.close('timeout'), 1000 * seconds)
+  const createLimitError = (limit: string) => new ApiError(apiErrors.create('takes-long', { limit }))
   /** A signal means that the child exceeded a limit. Any other early exit is a bug. */
-  const explainExit = async () => {
-    await closed
-    return child.signalCode
-      ? createLimitError()
-      : new Error(`netq-query exited unexpectedly with status ${child.exitCode}`)
+  const explainFailure = (error: ChannelError): never => {
+    if (error.failure === 'timeout') throw createLimitError(`${seconds} s`)
+    if (error.failure === 'invalid') throw error
+    if (child.signalCode) throw createLimitError(`${memory} MiB`)
+    throw new Error(`netq-query exited unexpectedly with status ${child.exitCode}`)
   }
   const receive = async (): Promise<SqlEngineMessage> => {
-    const { value, done } = await lines.next()
-    // A child that is killed while it writes leaves a partial last line.
-    const message = done ? undefined : parseMessage(value)
-    if (!message) throw await explainExit()
+    const message = await channel.receive().catch(explainFailure)
     const { problem, lacks } = message
     if (problem === undefined) return message
-    if (lacks === 'memory') throw createLimitError()
+    if (lacks === 'memory') throw createLimitError(`${memory} MiB`)
     throw new ApiError(
       lacks === 'rights' ? apiErrors.create('only-select') : apiErrors.create('bad-query', { problem }),
     )
   }
-  const send = async (text: string) => {
-    child.stdin.write(text)
-    // A backlog is written only while the event loop runs.
-    if (child.stdin.writableLength === 0) return
-    if (child.stdin.writableLength <= MAX_UNSENT_BYTES) await yieldToEventLoop()
-    else await Promise.race([once(child.stdin, 'drain').catch(() => closed), closed])
-  }
   const sendBatch: ViewRowSender = async (...batch) => {
     const [view, rows] = batch
     // The engine's last message, or its exit status, says why it stopped early.
-    while (child.exitCode !== null || child.signalCode !== null) await receive()
-    const text = `${JSON.stringify(batch)}\n`
-    if (text.length <= MAX_BATCH_CHARS || rows.length === 1) return send(text)
+    while (channel.endError) await receive()
+    const text = JSON.stringify(batch)
+    if (text.length < MAX_BATCH_CHARS || rows.length === 1) {
+      channel.sendLine(text)
+      return channel.drain(MAX_UNSENT_BYTES)
+    }
     await sendInBatches(
       view,
       rows,
@@ -102,12 +85,12 @@ export async function runSqlInSandbox(
       await sendBatch(view, rows.slice(offset, offset + batchRows))
   }
   try {
-    await send(`${JSON.stringify(query)}\n`)
+    channel.send(query)
     const { reads = {}, compares = false } = await receive()
     await load(reads, (view, rows, copies) =>
       copies === undefined ? sendInBatches(view, rows, ROWS_PER_BATCH) : sendBatch(view, rows, copies),
     )
-    await send('\n')
+    channel.sendLine('')
     const { columns = [], declared = [] } = await receive()
     const rows: (readonly SqlValue[])[] = []
     for (;;) {
@@ -118,15 +101,6 @@ export async function runSqlInSandbox(
     }
   } finally {
     clearTimeout(timer)
-    child.kill('SIGKILL')
-    await closed
-  }
-}
-
-function parseMessage(line: string): SqlEngineMessage | undefined {
-  try {
-    return JSON.parse(line) as SqlEngineMessage
-  } catch {
-    return undefined
+    await channel.close()
   }
 }

@@ -7,7 +7,6 @@ import {
   type LoginResponse,
   type SessionRequest,
 } from '../../contracts/protocol/login.ts'
-import type { PamLoginStep } from '../../contracts/protocol/pam-helper.ts'
 import { isSsoUser } from '../../contracts/protocol/roles.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
@@ -43,7 +42,7 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
     const { user, address, helper } = attempt
     activeLogins += 1
     const step = await helper
-      .receive<PamLoginStep>()
+      .receive()
       .catch((error: unknown) => {
         recordFailure(attempt, 'login-error')
         throw error

@@ -1,4 +1,6 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import type { ChannelError } from '../../platform/channel/channel.ts'
+import { ChildChannel } from '../../platform/channel/child-channel.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 
@@ -15,59 +17,49 @@ function isRootWithoutNetAdmin(): boolean {
 
 /** An interactive nft process. It exits when it is stopped or when its parent exits. */
 export class NftProcess {
-  private readonly child: ChildProcessWithoutNullStreams
-  private readonly ended: Promise<never>
-  private output = ''
-  running = true
+  private readonly channel: ChildChannel<never, never>
+  /** nft reports a failed command on standard error and keeps running, so any output there is a failure. */
+  private problem: Error | undefined
+  private onProblem: ((problem: Error) => void) | undefined
+  private isEnded = false
 
   constructor(program: string) {
     // nft saves a command history in $HOME, hence /dev/null.
     const path = `${process.env.PATH}:/usr/sbin:/sbin`
-    this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
-    // nft reports a failed command on standard error and keeps running, so any output there is a failure.
-    this.ended = new Promise((_, reject) => {
-      const end = (reason: string) => {
-        this.running = false
-        reject(new Error(reason))
-      }
-      this.child.stderr
-        .setEncoding('utf8')
-        .on('data', (text: string) => end(isRootWithoutNetAdmin() ? NO_NET_ADMIN : text.split('\n')[0]!))
-      this.child.on('error', (error) => end(errorMessage(error)))
-      this.child.on('exit', () => end('nft exited'))
+    const child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
+    this.channel = new ChildChannel(child)
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      this.problem ??= new Error(isRootWithoutNetAdmin() ? NO_NET_ADMIN : text.split('\n')[0]!)
+      this.onProblem?.(this.problem)
     })
-    this.ended.catch(() => {})
-    this.child.stdin.on('error', () => {})
-    this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.output += text
-    })
+  }
+
+  get running(): boolean {
+    return !this.isEnded && !this.problem && !this.channel.endError
   }
 
   send(command: string): void {
-    this.child.stdin.write(`${command}\n`)
+    this.channel.sendLine(command)
   }
 
   /** Sends a command and returns its one-line response. */
-  async request(command: string): Promise<string> {
-    this.output = ''
-    this.send(command)
-    const { stdout } = this.child
-    const response = new Promise<string>((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error('nft did not respond')), NFT_TIMEOUT_MS)
-      const onData = () => {
-        if (!this.output.endsWith('\n')) return
-        clearTimeout(timer)
-        stdout.off('data', onData)
-        resolve(this.output)
-      }
-      stdout.on('data', onData)
+  request(command: string): Promise<string> {
+    return new Promise((resolve, reject) => {
+      if (this.problem) return reject(this.problem)
+      this.onProblem = reject
+      this.channel.discardUnread()
+      this.send(command)
+      this.channel.receiveLine(NFT_TIMEOUT_MS).then(resolve, (error) => reject(explainFailure(error)))
     })
-    response.catch(() => {})
-    return Promise.race([response, this.ended])
   }
 
   end(): void {
-    this.running = false
-    this.child.stdin.end()
+    this.isEnded = true
+    this.channel.endInput()
   }
+}
+
+function explainFailure({ failure, cause }: ChannelError): Error {
+  if (failure === 'crash') return new Error(errorMessage(cause))
+  return new Error(failure === 'timeout' ? 'nft did not respond' : 'nft exited')
 }

@@ -45,3 +45,13 @@ test.each([
 ])('the rule for HTTP clients takes %j as %s', (code, isClient) => {
   expect(HTTP_CLIENT.test(code)).toBe(isClient)
 })
+
+test('only the channel exchanges messages with threads and child processes', () => {
+  const messaging = /\.postMessage\(|\bMessageChannel\b|\bprocess\.send\b|\bfork\(|\.stdin\.write\(/
+  expect(listMatching(messaging)).toEqual(endingIn('channel/child-channel.ts', 'channel/thread-channel.ts'))
+})
+
+test('every worker thread has a channel', () => {
+  const withChannel = listMatching(/new ThreadChannel\b/)
+  expect(listMatching(/new Worker\(/).filter((path) => !withChannel.includes(path))).toEqual([])
+})

@@ -1,9 +1,10 @@
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
+import { ChannelError } from '../../../platform/channel/channel.ts'
+import { ThreadChannel } from '../../../platform/channel/thread-channel.ts'
 import { BUNDLE_DIR } from '../../../platform/install-location.ts'
 import type { ParsedUpload, UploadKind } from './upload-parsers.ts'
 
@@ -11,6 +12,11 @@ import type { ParsedUpload, UploadKind } from './upload-parsers.ts'
 const PARSE_LIMITS = { timeoutMs: 30_000, heapMiB: 512 }
 
 type TaskKind = UploadKind | 'configuration'
+
+export interface ParseCalls {
+  readonly request: { readonly kind: TaskKind; readonly path: string; readonly text: string }
+  readonly reply: { readonly result: object } | { readonly issues: readonly ConfigIssue[] }
+}
 
 const ADVICE_BY_KIND: Readonly<Record<TaskKind, string>> = {
   configuration: 'apply one section at a time',
@@ -46,28 +52,27 @@ export function parseInWorker<Result extends object>(
   text: string,
   { timeoutMs, heapMiB } = PARSE_LIMITS,
 ): Promise<Result> {
-  const signal = AbortSignal.timeout(timeoutMs)
+  // The time in the queue counts.
+  const deadline = performance.now() + timeoutMs
   const result = queue.then(async () => {
     const worker = new Worker(join(BUNDLE_DIR, 'cts-parse-worker.js'), {
-      workerData: { kind, path, text },
       resourceLimits: { maxOldGenerationSizeMb: heapMiB },
     })
-    // An error after the first outcome must not end the daemon.
-    worker.on('error', () => {})
+    const thread = new ThreadChannel<ParseCalls>(worker)
     try {
-      const [reply] = (await once(worker, 'message', { signal })) as [
-        Result | { readonly issues: ConfigIssue[] },
-      ]
+      const remainingMs = Math.max(0, deadline - performance.now())
+      const reply = await thread.call({ kind, path, text }, { timeoutMs: remainingMs })
       if ('issues' in reply) throw new ConfigError(reply.issues)
-      return reply
+      return reply.result as Result
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
-      if (code !== 'ABORT_ERR' && code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error
-      const limit = code === 'ABORT_ERR' ? `${timeoutMs / 1000} s` : `${heapMiB} MiB of memory`
+      if (!(error instanceof ChannelError)) throw error
+      const cause = error.cause as NodeJS.ErrnoException | undefined
+      if (error.failure !== 'timeout' && cause?.code !== 'ERR_WORKER_OUT_OF_MEMORY') throw cause ?? error
+      const limit = error.failure === 'timeout' ? `${timeoutMs / 1000} s` : `${heapMiB} MiB of memory`
       const message = `parsing needs more than ${limit}; ${ADVICE_BY_KIND[kind]}`
       throw new ConfigError([{ path, message }], { cause: error })
     } finally {
-      await worker.terminate()
+      await thread.close()
     }
   })
   queue = result.catch(() => {})
