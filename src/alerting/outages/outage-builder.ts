@@ -1,8 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
+import { MAX_NAMED_FLOWS, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
 import { OUTAGE_WAIT_MS } from '../../contracts/alerts/timing.ts'
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
-import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../contracts/outages/outage.ts'
+import {
+  type Boundary,
+  type FlowSpan,
+  type LostPaths,
+  MIN_OUTAGE_MS,
+  type Outage,
+} from '../../contracts/outages/outage.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { listOwnFaults } from '../engine/alert-row.ts'
 import { measureExtent } from '../engine/impact.ts'
@@ -14,8 +21,10 @@ import {
   isOpen,
   type TrackedCondition,
 } from '../engine/tracked-condition.ts'
-import { followFlows } from './flow-spans.ts'
 import { isMeasured, type LossSelector, type UserLoss } from './loss-selection.ts'
+
+/** Bounds a row. The names beyond it become `UNNAMED_FLOWS`. */
+const MAX_SPANS = 20
 
 const MAX_PATH_GROUPS = 6
 const MAX_TITLE_CHARS = 200
@@ -177,4 +186,33 @@ function mergePaths(paths: readonly LostPaths[]): LostPaths[] {
   const groups = mergeBy(mergeBy(paths, 'to'), 'from')
   const rest = groups.splice(MAX_PATH_GROUPS - 1)
   return rest.length > 0 ? [...groups, unite(rest)] : groups
+}
+
+/**
+ * Follows which flows an outage has.
+ * @param startTime for those that join; undefined if they are there from its start
+ */
+export function followFlows(
+  spans: readonly FlowSpan[],
+  lost: ReadonlySet<string>,
+  startTime: number | undefined,
+  now: number,
+): FlowSpan[] {
+  if (spans.length > MAX_SPANS) return [...spans]
+  const open = new Set(spans.flatMap(({ names, end }) => (end === undefined ? names : [])))
+  const next = spans.flatMap((span): FlowSpan[] => {
+    if (span.end !== undefined || span.names.includes(UNNAMED_FLOWS)) return [span]
+    return [
+      { ...span, names: span.names.filter((name) => lost.has(name)) },
+      { ...span, names: span.names.filter((name) => !lost.has(name)), end: now },
+    ].filter(({ names }) => names.length > 0)
+  })
+  const room = Math.max(0, MAX_NAMED_FLOWS - next.reduce((sum, { names }) => sum + names.length, 0))
+  const added = [...lost.difference(open)]
+  const names = added.filter((name) => name !== UNNAMED_FLOWS).slice(0, room)
+  const start = startTime !== undefined && { start: startTime }
+  if (names.length > 0) next.push({ names, ...start })
+  const isFull = names.length < added.length || next.length > MAX_SPANS
+  if (isFull && !open.has(UNNAMED_FLOWS)) next.push({ names: [UNNAMED_FLOWS], ...start })
+  return next
 }

@@ -1,16 +1,22 @@
 /** `netq setup`: asks what its flags leave open, and runs the ordinary commands for each answer at once. */
 
 import { isIP } from 'node:net'
+import { findServerListProblem } from '../../config/server-list-validation.ts'
 import { EXIT_STATUS, UserError } from '../../contracts/messages/exit-status.ts'
+import { mayLockOut } from '../../contracts/messages/hardening.ts'
+import type { AdminActionStep } from '../../contracts/protocol/console-api.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
-import { runSubcommand } from '../core/subcommand.ts'
+import { captureCommand, runSubcommand } from '../core/subcommand.ts'
 import { findCommand } from '../parse/match.ts'
 import { planChannel, requireValidChannelFlags } from './setup-channel.ts'
-import { planGrowth } from './setup-growth.ts'
 import { Questioner } from './setup-questions.ts'
-import { planSecurity } from './setup-security.ts'
+
+const HARDEN = ['config', 'ts', 'harden']
+
+const GROWTH_QUESTION = 'For a cluster, its three addresses, this one first (Enter to skip):'
 
 /** Resolves to the command lines of a step, without `netq`. */
 type StepPlanner = (
@@ -114,4 +120,53 @@ export const runSetup: CommandHandler = async (args, context) => {
     return status
   }
   return printResult(io, `${io.isTerminal ? '' : '\n'}Then run: netq status\n`)
+}
+
+/** Resolves to the commands that end the setup if it grows the server, and otherwise to none. */
+export async function planGrowth(
+  args: QueryArguments,
+  ask: (question: string) => Promise<string>,
+): Promise<string[][]> {
+  let answer = String(args.addresses ?? (await ask(GROWTH_QUESTION)))
+  while (answer !== '') {
+    const addresses = answer.split(/[\s,]+/)
+    const problem = findServerListProblem(addresses, 'ts')
+    if (problem === undefined) return [['setup', 'join', ...addresses]]
+    if (args.addresses !== undefined) throw new UserError(`${problem}. Nothing was changed.`)
+    answer = await ask(`${problem}.\n${GROWTH_QUESTION}`)
+  }
+  return []
+}
+
+/** Throws unless the server responds. */
+async function isEnrollmentOpen(context: CommandContext): Promise<boolean> {
+  const { status, out } = await captureCommand(['show', 'enrollment', 'json'], context)
+  const reply = parseJsonObject(out)
+  if (status !== 0) throw new Error(`${reply?.sentence}\nNothing was changed.`)
+  return reply?.enrolment === 'open'
+}
+
+/** Shows whom hardening would lock out, and asks. Yes is the default only if the dry run finds nobody. */
+async function askToHarden(questioner: Questioner, context: CommandContext): Promise<boolean> {
+  const { status, out } = await captureCommand([...HARDEN, 'dry-run', 'json'], context)
+  const lines = out.split('\n').map((line) => parseJsonObject(line) as AdminActionStep | undefined)
+  // The last line has only the exit status.
+  const steps = lines.flatMap((step) => (step?.code === undefined ? [] : step))
+  if (steps.some(({ code }) => code === 'already-hardened')) return false
+  const lockouts = steps.filter(mayLockOut)
+  const isSafe = status === 0 && lockouts.length === 0
+  const shown = isSafe ? steps.filter(({ code }) => code === 'no-lockouts-found') : lockouts
+  await context.io.out(shown.map(({ sentence }) => `${sentence}\n`).join(''))
+  return questioner.confirm('Harden the server, so that every agent needs TLS and a login?', isSafe)
+}
+
+async function planSecurity(
+  args: QueryArguments,
+  questioner: Questioner,
+  context: CommandContext,
+): Promise<string[][]> {
+  const steps = (await isEnrollmentOpen(context)) ? [['set', 'enrollment', 'token']] : []
+  if (args.harden || (questioner.isInteractive && (await askToHarden(questioner, context))))
+    steps.push([...HARDEN, 'yes'])
+  return steps
 }

@@ -1,7 +1,6 @@
 import type { Alias, Document, Node, Scalar, YAMLMap } from 'yaml'
 import type { z } from 'zod'
 import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
-import { findAliasTargets } from './aliases.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { isMisspelledAnchor } from './secret-keys.ts'
 import { describeIgnoredTag, splitLeadingTag } from './tags.ts'
@@ -190,4 +189,18 @@ function findLiteral(accepted: readonly Definition[], text: string): unknown {
 function parseNumber(text: string): number | undefined {
   const isNumber = /^([+-]?\d+(\.\d+)?(e\+?\d+)?|0x[\da-f]+|\d{1,3}([,_ ]\d{3})+)$/i.test(text.trim())
   return isNumber ? Number(text.replace(/[,_ ]/g, '')) : undefined
+}
+
+/** Maps each alias to the node of its anchor. The library searches the whole document for each one. */
+function findAliasTargets(document: Document.Parsed): Map<Alias, Node> {
+  const anchors = new Map<string, Node>()
+  const targets = new Map<Alias, Node>()
+  yaml.visit(document, {
+    Node(_, node) {
+      if (!yaml.isAlias(node)) {
+        if (node.anchor) anchors.set(node.anchor, node)
+      } else if (anchors.has(node.source)) targets.set(node, anchors.get(node.source)!)
+    },
+  })
+  return targets
 }

@@ -6,22 +6,32 @@ import {
   evaluationRequestSchema,
 } from '../../contracts/change-gate/requests.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../contracts/queries/specs.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
+import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
 import { type GateContext, scanHosts } from './context.ts'
-import { addMissingData } from './coverage.ts'
-import { addDifferences, COMPARED_TABLE_NAMES, isRoutine, toRowSubject } from './differences.ts'
+import {
+  addDifferences,
+  COMPARED_TABLE_NAMES,
+  COMPARED_TABLES,
+  isRoutine,
+  toRowSubject,
+} from './differences.ts'
 import { addFailures } from './failures.ts'
 import { addInterruptions } from './interruptions.ts'
 import { addOutages } from './outages.ts'
 import { type FindingSubject, ReportBuilder } from './report-builder.ts'
-import { ChangeScope } from './scope.ts'
+import { ChangeScope, PREEXISTING_NOTE } from './scope.ts'
 import { createWorkloadTest } from './workloads.ts'
 
 /** A network is also quiet while a BGP or LLDP timer runs, so a bad result needs a longer quiet time. */
@@ -124,4 +134,37 @@ async function findLastActivity(context: GateContext, from: number): Promise<Act
     }),
   )
   return last
+}
+
+/** Adds what could not be compared. An old blind spot counts only on a node of the change. */
+async function addMissingData({ range, before, scope, report }: GateContext): Promise<void> {
+  const add = (subject: FindingSubject) =>
+    report.addUnlessExpected('coverage', 'unknown', subject, scope.findExcuse(subject))
+  for (const warning of [...range.warnings, ...buildRetentionWarnings(range, COMPARED_TABLES, () => true)])
+    add({ kind: 'gap', hostname: '', what: 'history', detail: queryWarnings.format(warning) })
+  const atStart = await listBlindSpots(before, range.from)
+  const atEnd = await listBlindSpots(range.store, range.to)
+  for (const [key, subject] of new Map([...atStart, ...atEnd])) {
+    if (atStart.has(key) && !scope.isNamed(subject.hostname))
+      report.add('coverage', 'noted', subject, PREEXISTING_NOTE)
+    else add({ ...subject, detail: `at the ${atEnd.has(key) ? 'end' : 'start'}: ${subject.detail}` })
+  }
+  if ((await range.store.agents()).every(({ hostname }) => atEnd.has(`${hostname} agent`)))
+    report.add('coverage', 'unknown', { kind: '', hostname: '', what: '', detail: 'no agent is reporting' })
+}
+
+async function listBlindSpots(store: StoreReader, at: number): Promise<Map<string, FindingSubject>> {
+  const [agents, health] = await Promise.all([store.agents(), store.health()])
+  const spots = new Map<string, FindingSubject>()
+  const add = (hostname: string, what: string, detail: string) =>
+    spots.set(`${hostname} ${what}`, { kind: 'gap', hostname, what, detail })
+  for (const agent of agents) {
+    const { status, reason } = evaluateLiveness(agent, health, at)
+    if (status !== 'Fresh') add(agent.hostname, 'agent', reason)
+    for (const table of Object.keys(agent.info.leftOut ?? {}))
+      add(agent.hostname, table, 'the agent left out rows')
+  }
+  for (const { hostname, table } of listUnreadableTables(agents))
+    add(hostname, table, 'the table could not be read')
+  return spots
 }

@@ -1,14 +1,16 @@
 import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import {
   correctClockSkew,
   evaluateLiveness,
   getLastContact,
   isPolled,
 } from '../../network/state/agent-liveness.ts'
-import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
+import { ntpTable } from '../../tables/host/ntp.ts'
+import { servicesTable } from '../../tables/host/services.ts'
 import { findTable, getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -40,7 +42,9 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import { readHostsWithoutTimeDaemon } from './missing-time-daemons.ts'
+
+const TABLES = [ntpTable.name, servicesTable.name]
+const TIME_SERVICES: readonly unknown[] = ['chrony', 'chronyd', 'ntp', 'ntpd', 'ntpsec', 'systemd-timesyncd']
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',
@@ -221,4 +225,29 @@ function correctStartTime(time: number, agent: AgentRecord): number {
 function formatNtpSync({ info }: AgentRecord): string {
   if (info.ntpSync === undefined) return 'unknown'
   return info.ntpSync ? 'yes' : 'no'
+}
+
+/**
+ * Returns the hosts on which no time daemon is set up. A stopped systemd-timesyncd leaves no row in `ntp`
+ * either, but its service shows that it should run.
+ */
+async function readHostsWithoutTimeDaemon(
+  store: StoreReader,
+  agents: readonly AgentRecord[],
+  health: StoreHealth,
+  now: number,
+): Promise<ReadonlySet<string>> {
+  const candidates = agents
+    .filter(({ info }) => info.ntpSync === undefined && !info.notProvided?.includes(ntpTable.name))
+    .filter((agent) => TABLES.every((table) => isTableCurrent(agent, table, health, now)))
+    .map(({ hostname }) => hostname)
+  const hosts = new Set(candidates)
+  if (hosts.size === 0) return hosts
+  const [clocks = [], services = []] = await store.rows(TABLES, candidates, (hostname) =>
+    hosts.delete(hostname),
+  )
+  for (const { hostname } of clocks) hosts.delete(hostname)
+  for (const { hostname, row } of services)
+    if (TIME_SERVICES.includes(row.service) && (row.active || row.status !== 'ok')) hosts.delete(hostname)
+  return hosts
 }

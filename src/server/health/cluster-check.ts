@@ -1,4 +1,10 @@
-import { ALERTS_DUTY } from '../../contracts/alerts/duties.ts'
+import {
+  ALERTS_DUTY,
+  type DutyStatus,
+  describeFailures,
+  describeHandover,
+  isUnreachable,
+} from '../../contracts/alerts/duties.ts'
 import { listEngineProblems } from '../../contracts/cluster/engine-mix.ts'
 import {
   CLUSTER_HEALTH_STATES,
@@ -6,8 +12,7 @@ import {
   createUnknownHealth,
 } from '../../contracts/cluster/health.ts'
 import { listHiddenBlockedPaths, listUntestedPaths } from '../../contracts/cluster/path-problems.ts'
-import { healthReasons } from '../../contracts/messages/health-reasons.ts'
-import { listDutyNotes } from './duty-notes.ts'
+import { type HealthReason, healthReasons } from '../../contracts/messages/health-reasons.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
@@ -89,4 +94,27 @@ function reportNoMaster({ reports, servers }: ClusterObservation): WriteAvailabi
     return report !== undefined && (report.redisProblem === undefined || role === 'replica')
   })
   return { ok: false, known, reason: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
+}
+
+/** Lists the channels that no server reaches, and the duties that the master cannot do. */
+function listDutyNotes(
+  duties: readonly DutyStatus[],
+  master: string | undefined,
+  now: number,
+): HealthReason[] {
+  return duties.flatMap((duty): HealthReason[] => {
+    const { name, server, cause, failures, failingSince } = duty
+    if (name === ALERTS_DUTY)
+      return cause
+        ? [healthReasons.create('alerts-handed-over', { server, why: describeHandover(duty, master) })]
+        : []
+    if (isUnreachable(duty, now)) {
+      const seconds = Math.round(Math.abs(now - failingSince!) / 1000)
+      return [healthReasons.create('channel-unreachable', { name, seconds, problem: describeFailures(duty) })]
+    }
+    const failure = failures.find((one) => one.server === master)
+    if (!failure || failingSince !== undefined) return []
+    const facts = { name, problem: failure.problem, ...(cause && { server }) }
+    return [healthReasons.create('channel-fails-on-master', facts)]
+  })
 }

@@ -4,15 +4,20 @@ import {
   LOW_FREE_SPACE_FRACTION,
 } from '../../contracts/cluster/cluster-view-schema.ts'
 import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { isRedisUnresponsive, serverStatuses } from '../../contracts/messages/server-status.ts'
 import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type ReportedProblem, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
-import { checkAgentAccess, listUntestedAgentWarnings } from './agent-access.ts'
+
+/** An agent that reached the master more recently than this has found it again. */
+const MIN_SILENCE_MS = 10_000
 
 type Server = ClusterView['servers'][number]
 type Backups = NonNullable<Server['backups']>
@@ -147,3 +152,32 @@ function createServerTest(
 }
 
 const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))}%`
+
+/** Returns a finding if running agents cannot connect to this server. */
+function checkAgentAccess(
+  { server, role }: ClusterView['servers'][number],
+  snapshot: NetworkState,
+): string[] {
+  const searching = new Set(snapshot.servers!.servers.flatMap(({ searchingAgents = [] }) => searchingAgents))
+  const hostnames = snapshot.hostnames.filter((hostname) => {
+    const { info, seen } = snapshot.getAgent(hostname)!
+    if (role === 'master') return searching.has(hostname) && snapshot.at - seen > MIN_SILENCE_MS
+    return info.unreachableServers?.includes(server) && snapshot.getLiveness(hostname)?.status === 'Fresh'
+  })
+  if (hostnames.length === 0) return []
+  const names = formatShortList(hostnames)
+  return [
+    `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`,
+  ]
+}
+
+/** Earlier agents do not report the replicas that they cannot reach. */
+function listUntestedAgentWarnings(snapshot: NetworkState): QueryWarning[] {
+  const count = snapshot.hostnames.filter((hostname) => {
+    const { protocol = PROTOCOL_VERSION } = snapshot.getAgent(hostname)!.info
+    return protocol < PROTOCOL_VERSIONS.recovery && !snapshot.isPolled(hostname)
+  }).length
+  return count > 0 && snapshot.servers?.formed
+    ? [queryWarnings.create('agent-paths-untested', { count })]
+    : []
+}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { planGrowth } from '../../../../src/cli/commands/setup-growth.ts'
+import { planGrowth } from '../../../../src/cli/commands/setup.ts'
 
 test('asks again until the list is valid, and says what is wrong', async () => {
   const answers = ['10.0.0.5 10.0.0.6', '10.0.0.5, 10.0.0.6, 10.0.0.7']

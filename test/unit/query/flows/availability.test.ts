@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { followFlows } from '../../../../src/alerting/outages/flow-spans.ts'
+import { followFlows } from '../../../../src/alerting/outages/outage-builder.ts'
 import { toNodeList } from '../../../../src/contracts/outages/node-list.ts'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { AvailabilityMeter } from '../../../../src/query/flows/availability.ts'
