@@ -85,6 +85,14 @@ describe('a path that is smaller than its hosts', () => {
     )
   })
 
+  it('pages once when its clamp is removed, and names the small link', async () => {
+    const pages = await listPages(
+      () => createSites({ forward: [CLAMP] }),
+      () => createSites(),
+    )
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL .*site1 tun0/)])
+  })
+
   it('is saved by a clamp on the end of the tunnel that has the smaller MTU', async () => {
     const network = createSites().change('site1', 'tun0', { mtu: 1300 })
     expect(await listReasons(putChain(network, 'site2', 'forward', [CLAMP]))).toHaveLength(1)
