@@ -66,4 +66,10 @@ filters:
     output: [hook]
 thresholds:
   busy: {event: TCA_CPU_UTILIZATION_UPPER, scope: leaf*, threshold: 90, duration: 90s, channels: [mail]}
+suppressions:
+  spare-links: {check: interfaces, hostname: leaf*, about: swp3*, until: 2100-01-01T00:00:00Z}
+validations:
+  peering: {check: bgp, every: 5m}
+blueprint:
+  leaf01:swp51: spine01:swp1
 `

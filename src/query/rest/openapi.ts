@@ -272,7 +272,11 @@ function buildConfigurationPaths(): object {
   })
   return {
     [CONFIGURATION_PATH]: {
-      get: describe('export', 'Export the configuration, without its secrets', document),
+      get: describe(
+        'export',
+        'Export the configuration, without its secrets and the sections for administrators',
+        document,
+      ),
       post: {
         ...describe('apply', 'Apply all of a file, or nothing', result, ['dry-run', 'prune'].map(toFlag)),
         requestBody: { required: true, content: { ...toContent(document), 'application/yaml': {} } },

@@ -46,18 +46,23 @@ async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
   return typeof parsed === 'string' ? parseLinks(`${path} (content)`, parsed) : parsed
 }
 
+/** Describes the first name of a node or a port that LLDP cannot carry. */
+export function findCableNameProblem(names: readonly string[]): string | undefined {
+  const invalid = names.find((name) => name.length > MAX_LLDP_NAME_CHARS || /\p{Cc}/u.test(name))
+  if (invalid === undefined) return undefined
+  const rule = `at most ${MAX_LLDP_NAME_CHARS} characters, and no control characters`
+  return `${quoteSource(invalid)} is not a valid name; use ${rule}`
+}
+
 /** Keeps one of each cable that is listed twice, from either end. A port may have only one cable. */
 function mergeLinks(links: readonly LocatedLink[], issues: ConfigIssue[]): ExpectedCable[] {
   const merged: LocatedLink[] = []
   const byEnd = new Map<string, { readonly index: number; readonly farEnd: string }>()
   for (const link of links) {
     const [node, port, peer, peerPort, options] = link.cable
-    const invalid = [node, port, peer, peerPort].find(
-      (name) => name.length > MAX_LLDP_NAME_CHARS || /\p{Cc}/u.test(name),
-    )
-    if (invalid !== undefined) {
-      const rule = `at most ${MAX_LLDP_NAME_CHARS} characters, and no control characters`
-      issues.push(link.toIssue(`${quoteSource(invalid)} is not a valid name; use ${rule}`))
+    const problem = findCableNameProblem([node, port, peer, peerPort])
+    if (problem) {
+      issues.push(link.toIssue(problem))
       continue
     }
     const near = `${normalizeHostname(node)} ${port}`

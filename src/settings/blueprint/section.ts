@@ -1,14 +1,122 @@
+import { z } from 'zod'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
-import type { EditContext } from '../framework/server/section.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
+import type {
+  EditContext,
+  Objects,
+  PlanContext,
+  Problem,
+  Section,
+  StoredHash,
+} from '../framework/server/section.ts'
+import { refuse, toFieldCall } from '../framework/server/section.ts'
+import { parsePtmOptions } from './formats/ptm-options.ts'
+import { findCableNameProblem } from './parse.ts'
 import type { ExpectedCable } from './schema.ts'
+import { createExpectedCable } from './schema.ts'
+
+const END_RULE = 'a node and its port, such as leaf01:swp51'
+/** A port may have colons, because it can be a MAC address or a breakout port. */
+const END_PATTERN = /^([^:]+):(.+)$/
+
+/** The far end, then any of ptmd's options: `spine01:swp1 match_type=portdescr,match_hostname=fqdn`. */
+const PEER_PATTERN = /^(.*?)(?: (\w+=.*))?$/s
+
+const peerSchema = z
+  .string('a cable must be written as `leaf01:swp51: spine01:swp1`')
+  .describe('the other end, such as spine01:swp1, and any options, such as match_type=portdescr')
+
+const toName = ([node, port]: ExpectedCable): string => `${node}:${port}`
+const toPeer = ([, , peer, peerPort, options]: ExpectedCable): string =>
+  `${peer}:${peerPort}${options ? ` ${options}` : ''}`
+
+function splitPeer(text: string): { end: string; options: string } {
+  const [, end = '', options = ''] = PEER_PATTERN.exec(text)!
+  return { end, options }
+}
+
+const readCables = (hash: StoredHash): ExpectedCable[] => JSON.parse(hash[BLUEPRINT_FIELD] ?? '[]')
+
+function parseEnd(end: string, subject: string): [node: string, port: string] {
+  const [, node = '', port = ''] = END_PATTERN.exec(end)?.map((part) => part.trim()) ?? []
+  if (!node || !port) refuse(`${subject} must be ${END_RULE}`)
+  const problem = findCableNameProblem([node, port])
+  return problem ? refuse(problem) : [node, port]
+}
+
+function toCable(name: string, peer: string): ExpectedCable {
+  const { end, options } = splitPeer(peer)
+  const parsed = parsePtmOptions(options)
+  if (parsed.problems.length > 0) refuse(parsed.problems.join('; '))
+  return createExpectedCable(
+    [...parseEnd(name, 'the name'), ...parseEnd(end, 'the other end')],
+    parsed.options,
+  )
+}
+
+/** The spellings of a hostname name the same end. */
+const listEnds = (name: string, peer: string): string[] =>
+  [name, splitPeer(peer).end].map((end) => end.replace(/^[^:]*/, normalizeHostname))
+
+function normalizeCable(peer: string, name: string): string {
+  const cable = toCable(name, peer)
+  if (toName(cable) !== name) refuse(`remove the spaces around the node and the port: ${toName(cable)}`)
+  const [near, far] = listEnds(name, toPeer(cable))
+  if (near === far) refuse('it is linked to itself; correct one end')
+  return toPeer(cable)
+}
+
+/** Keeps one of a cable that is listed from both ends: the stored one, or else the first. */
+function dropRepeatedCables(cables: Map<string, string>, before: Objects<string>): void {
+  const seen = new Set<string>()
+  const storedFirst = [...cables].sort(([a], [b]) => Number(before.has(b)) - Number(before.has(a)))
+  for (const [name, peer] of storedFirst) {
+    const identity = JSON.stringify([listEnds(name, peer).sort(), splitPeer(peer).options])
+    if (seen.has(identity)) cables.delete(name)
+    seen.add(identity)
+  }
+}
+
+function listSharedPorts({ after, listChanged }: PlanContext): Problem[] {
+  const changed = new Set(listChanged(blueprintSection))
+  const ends = [...after(blueprintSection)].flatMap(([name, peer]) =>
+    listEnds(name, peer).map((end) => ({ end, name })),
+  )
+  return [...Map.groupBy(ends, ({ end }) => end)].flatMap(([end, users]): Problem[] => {
+    const name = users.findLast((user) => changed.has(user.name))?.name
+    const other = users.find((user) => user.name !== name)?.name
+    if (name === undefined || other === undefined) return []
+    return [[name, `${end} is also an end of the cable ${other}. Correct or remove one, or use prune`]]
+  })
+}
 
 /** Returns the text to store, which is empty for no blueprint. Throws ApiError if it is too large. */
 function serializeBlueprint(cables: readonly ExpectedCable[]): string {
   const text = cables.length > 0 ? JSON.stringify(cables) : ''
   if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
   return text
+}
+
+export const blueprintSection: Section<string> = {
+  key: 'blueprint',
+  noun: 'cable',
+  summary: 'The expected cabling. Each cable is named after one of its ends, such as leaf01:swp51.',
+  hash: 'checks',
+  fields: [BLUEPRINT_FIELD],
+  isForAdministrators: true,
+  schema: z.record(z.string().regex(END_PATTERN, `the name must be ${END_RULE}`), peerSchema),
+  read: (hash) => new Map(readCables(hash).map((cable) => [toName(cable), toPeer(cable)])),
+  normalize: normalizeCable,
+  complete: dropRepeatedCables,
+  listProblems: listSharedPorts,
+  write({ stored, after, listChanged }) {
+    const kept = new Map(readCables(stored(blueprintSection)).map((cable) => [toName(cable), cable]))
+    for (const name of listChanged(blueprintSection)) kept.delete(name)
+    const cables = [...after(blueprintSection)].map(([name, peer]) => kept.get(name) ?? toCable(name, peer))
+    return [toFieldCall('checks', BLUEPRINT_FIELD, serializeBlueprint(cables))]
+  },
 }
 
 /** Replaces all cables. None deletes the blueprint. */

@@ -34,7 +34,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/settings/server': [
     ...['server/api', 'server/audit', 'server/auth', 'server/control'],
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'notifier'],
-    ...['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
+    ...['http', 'store', 'grammar', 'contracts', 'tables', 'config', 'platform', 'text'],
   ],
   'src/settings/cli': ['cli', 'grammar', 'tables', 'contracts', 'config', 'platform', 'text'],
   'src/settings/shared': ['contracts', 'tables', 'config', 'text'],

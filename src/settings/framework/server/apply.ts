@@ -89,7 +89,11 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
   server.post(EXPORT_PATH, async ({ body }, reply) => {
     const { json, schema } = validateRequest(exportSchema, body, 'invalid export')
     const format = schema ? 'schema' : json ? 'json' : 'yaml'
-    const result = await runTask<{ text: string }>({ stored: await readInitialized(deps), format })
+    const result = await runTask<{ text: string }>({
+      stored: await readInitialized(deps),
+      format,
+      isAdministrator: true,
+    })
     // Staleness is a warning even for JSON, because the document has no place for notes.
     const text = () => (format === 'yaml' ? result.text : `${toSafeJson(result, 2)}\n`)
     return replyFromLocalStore(deps, reply, undefined, { json: () => result, text })
@@ -107,7 +111,11 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
         apply(request, user, actor, false),
       )
     await requireTokenScope(deps, 'configure', caller.token)
-    return runTask({ stored: await readInitialized(deps), format: schema ? 'schema' : 'json' })
+    return runTask({
+      stored: await readInitialized(deps),
+      format: schema ? 'schema' : 'json',
+      isAdministrator: false,
+    })
   })
 }
 

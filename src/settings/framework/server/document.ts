@@ -43,7 +43,7 @@ export function replaceSecrets(
 }
 
 /** Returns the stored configuration, with a reference in place of each secret. */
-export function exportDocument(stored: StoredConfiguration): Fields {
+export function exportDocument(stored: StoredConfiguration, isAdministrator: boolean = true): Fields {
   const variables = new Set<string>()
   const createReference = (...words: string[]) => {
     let variable = ['netq', ...words.filter(Boolean)].join('_').toUpperCase().replace(/\W/g, '_')
@@ -52,7 +52,8 @@ export function exportDocument(stored: StoredConfiguration): Fields {
     variables.add(variable)
     return `\${env:${variable}}`
   }
-  const sections = SECTIONS.map((section) => {
+  const visible = SECTIONS.filter(({ isForAdministrators }) => isAdministrator || !isForAdministrators)
+  const sections = visible.map((section) => {
     const objects = [...section.read(stored[section.hash]!)]
     if (!section.isOrdered) objects.sort(([a], [b]) => naturalCompare(a, b) || (a < b ? -1 : 1))
     const entries = objects.map(([name, value]) => [
@@ -65,7 +66,7 @@ export function exportDocument(stored: StoredConfiguration): Fields {
 }
 
 const HEADER = `# The configuration of netq. To apply it, run: netq apply <file>
-# It has no access control, sites, silences, suppressions, scheduled checks or blueprint.
+# It has no access control, sites or silences.
 `
 
 export async function formatDocument(document: Fields): Promise<string> {

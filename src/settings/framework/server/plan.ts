@@ -18,6 +18,9 @@ import {
 import { SECTIONS } from './sections.ts'
 import { listGuards } from './stored-configuration.ts'
 
+const FOR_ADMINISTRATORS =
+  'an API token cannot change this section. Leave it out, or as an administrator run: netq apply'
+
 export interface ConfigurationPlan {
   readonly result: ApplyResult
   readonly edit: ConfigurationEdit
@@ -48,18 +51,26 @@ export async function planConfiguration(
     if (!listed) continue
     const objects = request.prune ? listed : mergeObjects(section, stored, listed)
     const { name = '' } = request
+    const isForbidden = section.isForAdministrators === true && !inputs.isAdministrator
+    if (isForbidden && request.do) {
+      reader.report(section, '', FOR_ADMINISTRATORS)
+      continue
+    }
     if (request.do === 'add' && stored.has(name)) reader.report(section, name, 'this name is taken')
     if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
     section.complete?.(objects, stored)
+    const differences = listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section))
     const { maxObjects = Infinity, builtInCount = 0 } = section
-    if (objects.size > Math.max(stored.size, maxObjects + builtInCount))
+    // A token may apply an administrator's export, as long as these sections stay as they are.
+    if (isForbidden && differences.length > 0) reader.report(section, '', FOR_ADMINISTRATORS)
+    else if (objects.size > Math.max(stored.size, maxObjects + builtInCount))
       reader.report(
         section,
         '',
         `there can be at most ${maxObjects}${builtInCount ? ', besides the default ones' : ''}`,
       )
     after.set(section, objects)
-    changes.set(section, listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section)))
+    changes.set(section, differences)
   }
   reader.requireValid()
   for (const section of SECTIONS) {

@@ -1,10 +1,19 @@
-/** Edits of one record of a named setting. The master decides them, so they also work on a replica that lags. */
+/** The records of a named setting. The master decides each edit, so it also works on a replica that lags. */
 
+import { z } from 'zod'
 import type { ErrorValue } from '../../../contracts/messages/errors.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { NamedSettingRecord, NamedSettingView, SettingStorage } from '../named-setting.ts'
+import { requireValidSelector } from '../../labels/selectors.ts'
+import type {
+  NamedSettingDefinition,
+  NamedSettingRecord,
+  NamedSettingView,
+  SettingStorage,
+} from '../named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../registry.ts'
-import type { EditContext } from './section.ts'
+import { objectNameSchema } from './field-schemas.ts'
+import type { EditContext, PlanContext, Section } from './section.ts'
+import { mapObjects, parseRecords, toRecordCall } from './section.ts'
 
 /** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
 export async function addRecord<T extends NamedSettingRecord>(
@@ -36,4 +45,41 @@ export async function deleteRecord(
   name: string,
 ): Promise<boolean> {
   return (await write('named', buildDeleteEdit(setting, name))).outcome !== 'UNKNOWN'
+}
+
+interface RecordSectionParts<T extends NamedSettingRecord, Entry>
+  extends Pick<Section<Entry>, 'summary' | 'findMistake' | 'listWarnings'> {
+  readonly entrySchema: z.ZodType<Entry>
+  toEntry(record: T): Entry
+  /** Validates an entry as the command that adds a record does. */
+  toRecord(entry: Entry, base: NamedSettingRecord): T
+}
+
+/** Declares the section of a named setting. No API token has a right over those. */
+export function defineRecordSection<T extends NamedSettingRecord, Entry>(
+  setting: NamedSettingDefinition<T>,
+  { entrySchema, toEntry, toRecord, ...parts }: RecordSectionParts<T, Entry>,
+): Section<Entry> {
+  const build = (entry: Entry, name: string, { now, by }: PlanContext): T => {
+    const record = toRecord(entry, { name, created: now, by })
+    for (const pattern of setting.listHostPatterns?.(record) ?? []) requireValidSelector(pattern)
+    return record
+  }
+  const section: Section<Entry> = {
+    ...parts,
+    key: setting.key,
+    noun: setting.noun,
+    hash: setting.key,
+    isForAdministrators: true,
+    schema: z.record(objectNameSchema, entrySchema),
+    maxObjects: setting.maxRecords,
+    read: (hash) => mapObjects(parseRecords<T>(hash), toEntry),
+    normalize: (entry, name, context) => toEntry(build(entry, name, context)),
+    write: (context) =>
+      context.listChanged(section).map((name) => {
+        const entry = context.after(section).get(name)
+        return toRecordCall(setting.key, name, entry ? build(entry, name, context) : undefined)
+      }),
+  }
+  return section
 }

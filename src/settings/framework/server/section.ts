@@ -60,6 +60,8 @@ export interface Section<T = unknown> {
   readonly maxObjects?: number
   readonly builtInCount?: number
   readonly isOrdered?: true
+  /** Set if an API token can neither export nor change it. */
+  readonly isForAdministrators?: true
   read(hash: StoredHash): Objects<T>
   /** Returns a value that the schema accepts as `read` will return it. Calls `refuse` if it is invalid. */
   normalize?(value: T, name: string, context: PlanContext): T | Promise<T>
@@ -67,7 +69,7 @@ export interface Section<T = unknown> {
   findMistake?(written: unknown, name: string): string | undefined
   /** Warns of what a valid object may not mean. */
   listDoubts?(written: T): [key: string, doubt: string][]
-  /** Restores what cannot be deleted. */
+  /** Restores what cannot be deleted, and drops what is redundant. */
   complete?(objects: Map<string, T>, before: Objects<T>): void
   /** @param key empty for a value without fields */
   isSecret?(key: string, value: T): boolean
@@ -115,7 +117,7 @@ export const omitEmpty = <T extends object>(fields: T): T =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && value !== null)) as T
 
 /** Stores a field of a hash. Empty text deletes it. */
-const toFieldCall = (hash: string, field: string, text: string): FunctionCall => [
+export const toFieldCall = (hash: string, field: string, text: string): FunctionCall => [
   'netq_token',
   hash,
   'set',

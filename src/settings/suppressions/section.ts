@@ -1,0 +1,68 @@
+import { z } from 'zod'
+import { strictMappingSchema } from '../../config/yaml-validation.ts'
+import { checkNames, toWireCheckName } from '../../contracts/queries/check-specs.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
+import { formatIsoSeconds, parseIsoTime } from '../../text/parse/time.ts'
+import type { NamedSettingRecord } from '../framework/named-setting.ts'
+import { describeText, parseTestNumbers } from '../framework/server/field-schemas.ts'
+import { defineRecordSection } from '../framework/server/records.ts'
+import type { PlanContext, Section } from '../framework/server/section.ts'
+import { omitEmpty, refuse } from '../framework/server/section.ts'
+import type { CheckSuppression } from './schema.ts'
+import { suppressionSetting } from './schema.ts'
+
+const entrySchema = strictMappingSchema(
+  z,
+  {
+    check: describeText('check', 'the name of a check, such as bgp').meta({ examples: checkNames }),
+    include: describeText('include', 'test numbers, such as 0,2-4').optional(),
+    hostname: describeText('hostname', 'a hostname, a pattern or a label selector').optional(),
+    about: describeText('about', "a glob or /regex/ for a failure's interface, peer or reason").optional(),
+    until: describeText('until', 'a date and time, such as 2030-11-23T15:00:00Z').optional(),
+  },
+  'a suppression must be a mapping with keys such as `check` and `hostname`',
+)
+type Entry = z.infer<typeof entrySchema>
+
+const toEntry = ({ check, tests, hostname, about, until }: CheckSuppression): Entry =>
+  omitEmpty({
+    check,
+    include: tests,
+    hostname,
+    about,
+    until: until === undefined ? undefined : formatIsoSeconds(until),
+  })
+
+function toRecord(entry: Entry, base: NamedSettingRecord): CheckSuppression {
+  const { check, include, hostname, about, until } = entry
+  const suppression = suppressionSetting.parseRequest(base, {
+    check: toWireCheckName(check.toLowerCase()),
+    tests: include === undefined ? undefined : parseTestNumbers('include', include),
+    hostname,
+    about,
+  })
+  if (until === undefined) return suppression
+  const end = parseIsoTime(until) ?? refuse('`until` must be a date and time, such as 2030-11-23T15:00:00Z')
+  return { ...suppression, until: end }
+}
+
+/** An ended suppression is no mistake, or a file would become invalid as time passes. */
+function warnOfEnded({ after, listChanged, now }: PlanContext): string[] {
+  return listChanged(suppressionsSection).flatMap((name) => {
+    const until = after(suppressionsSection).get(name)?.until
+    if (until === undefined || Date.parse(until) > now) return []
+    return `Warning: suppressions ${name}: it ended at ${until}, and has no effect.`
+  })
+}
+
+export const suppressionsSection: Section<Entry> = defineRecordSection(suppressionSetting, {
+  summary: 'Known failures that checks ignore, until a time or else until the failure changes.',
+  entrySchema,
+  toEntry,
+  toRecord,
+  findMistake: (written) =>
+    isJsonObject(written) && 'for' in written
+      ? '`for` would start again at each apply. Give the end instead, as in `until: 2030-11-23T15:00:00Z`'
+      : undefined,
+  listWarnings: warnOfEnded,
+})
