@@ -11,7 +11,6 @@ import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
 import { EXIT_STATUS } from '../../src/contracts/messages/exit-status.ts'
 import { isLateKeyword } from '../../src/grammar/late-keywords.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
-import { nameSetCommand } from '../../src/settings/framework/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
@@ -190,7 +189,7 @@ const SECTIONS: readonly Section[] = [
       ['Setting', 'Command', 'Values', 'Default', 'On a new cluster'],
       SCALAR_SETTINGS.map((setting) => [
         `[${setting.name}](../${setting.guide})`,
-        code(nameSetCommand(setting)),
+        code(setting.routes.set.auditName!),
         codeList(setting.values),
         code(setting.default),
         code(setting.initial ?? setting.default),

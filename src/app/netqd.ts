@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { readNetqConfig } from '../config/netq-yml.ts'
+import { reportTokenUseRoute } from '../contracts/access/service-routes.ts'
 import { TokenUseAggregator } from '../contracts/events/token-use-aggregator.ts'
 import { createProblem } from '../contracts/messages/problem.ts'
 import type { QueryRequest } from '../contracts/protocol/local-api.ts'
-import { TOKEN_USE_PATH } from '../contracts/protocol/token-use.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { callDaemon } from '../http/client/rpc-client.ts'
 import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import { PinnedServerCertificates } from '../http/pinned-certificates.ts'
@@ -92,7 +93,7 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
       responseBudget: new ResponseMemoryBudget(),
     }
     const tokenUse = new TokenUseAggregator(TOKEN_USE_INTERVAL_MS, (uses) =>
-      callDaemon(paths.ctsAuthSocket, TOKEN_USE_PATH, { uses }),
+      callRoute(paths.ctsAuthSocket, reportTokenUseRoute, { uses }),
     )
     // cts-auth may have stopped first.
     shutdownHooks.add('token use', () => tokenUse.flush().catch(() => {}))

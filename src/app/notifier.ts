@@ -5,10 +5,12 @@ import { AlertEngine } from '../alerting/engine/engine.ts'
 import { ThresholdSource } from '../alerting/thresholds/threshold-source.ts'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { STEP_MS } from '../contracts/alerts/timing.ts'
-import { type ClusterViewRequest, clusterViewSchema } from '../contracts/cluster/cluster-view-schema.ts'
+import { clusterViewSchema } from '../contracts/cluster/cluster-view-schema.ts'
+import { clusterViewRoute, flushMajorityRoute } from '../contracts/cluster/routes.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
+import { recordDeliveriesRoute } from '../contracts/relay/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import type { Event } from '../notifier/channels/types.ts'
 import { CheckScheduler } from '../notifier/check-scheduler.ts'
 import { ClusterChangeWatch } from '../notifier/cluster-change-watch.ts'
@@ -265,8 +267,14 @@ export class Notifier {
   private async observe(): Promise<boolean> {
     if (!this.checks.hasJustAnswered() || this.netqd.problem !== undefined) this.netqd.ask()
     const options = { schema: clusterViewSchema }
-    const request: ClusterViewRequest = { acceptsResting: true }
-    const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', request, VIEW_TIMEOUT_MS, options)
+    const request = { acceptsResting: true }
+    const viewCall = callRoute(
+      this.deps.paths.ctsAuthSocket,
+      clusterViewRoute,
+      request,
+      VIEW_TIMEOUT_MS,
+      options,
+    )
     const localRead = this.readLocalState()
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
     if (seen?.servers.length === 0) {
@@ -289,7 +297,10 @@ export class Notifier {
     this.writeStatus(master)
     if (getWriteOutageReason(view) !== undefined) return false
     await this.pendingRecords.flush((records) =>
-      callDaemon(this.deps.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
+      callRoute(this.deps.paths.ctsAuthSocket, recordDeliveriesRoute, {
+        do: 'record',
+        records: [...records],
+      }),
     )
     const store = await this.openIfOnDuty()
     const isResting = view.isResting === true && this.netqd.problem === undefined
@@ -318,8 +329,8 @@ export class Notifier {
 
   private async flushStore(): Promise<void> {
     const { paths, log } = this.deps
-    await callDaemon(paths.ctsAuthSocket, '/v1/notifier/flush', {}, FLUSH_TIMEOUT_MS).catch(
-      (error: unknown) => log.debug(`sending events that may not be on disk: ${errorMessage(error)}`),
+    await callRoute(paths.ctsAuthSocket, flushMajorityRoute, {}, FLUSH_TIMEOUT_MS).catch((error: unknown) =>
+      log.debug(`sending events that may not be on disk: ${errorMessage(error)}`),
     )
   }
 

@@ -1,5 +1,6 @@
 import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
+import type { AdminRoute } from '../contracts/protocol/route.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { sendToUnixSocket } from '../http/client/unix-socket.ts'
 import type { HttpReply } from '../http/reply.ts'
 import { readBodyText } from '../platform/net/body.ts'
@@ -15,13 +16,13 @@ interface CtsAuthCallOptions {
 /** Calls the local cts-auth on its public socket. Errors have messages suitable for the browser. */
 export async function callCtsAuth<T>(
   paths: InstallPaths,
-  path: string,
+  route: AdminRoute,
   body: object,
   { address, timeoutMs }: CtsAuthCallOptions = {},
 ): Promise<T> {
   const headers = address === undefined ? {} : { [CLIENT_ADDRESS_HEADER]: address }
   try {
-    return await callDaemon<T>(paths.ctsAuthSocket, path, body, timeoutMs, { headers })
+    return await callRoute<T>(paths.ctsAuthSocket, route, body, timeoutMs, { headers })
   } catch (error) {
     // The system error names a socket path, which is of no use to a browser user.
     const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
@@ -34,12 +35,12 @@ export async function callCtsAuth<T>(
 /** Passes a request on with the user's session, by which cts-auth authorizes and audits it. */
 export async function relayToCtsAuth(
   paths: InstallPaths,
-  path: string,
+  route: AdminRoute,
   body: object,
   { session, address }: { readonly session: string; readonly address: string },
 ): Promise<HttpReply> {
   const response = await sendToUnixSocket(paths.ctsAuthSocket, {
-    path,
+    path: route.path,
     headers: {
       authorization: `Bearer ${session}`,
       [CLIENT_ADDRESS_HEADER]: address,

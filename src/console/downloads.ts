@@ -1,8 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { TOKEN_CHECK_PATH, type TokenCheck } from '../contracts/protocol/node-setup.ts'
-import { JOIN_ENDPOINT, JOIN_TOKEN_PATH, type JoinGrant } from '../contracts/protocol/server-join.ts'
+import { checkEnrollmentTokenRoute } from '../contracts/access/routes.ts'
+import { joinTokenRoute } from '../contracts/cluster/routes.ts'
+import type { TokenCheck } from '../contracts/protocol/node-setup.ts'
+import { JOIN_ENDPOINT, type JoinGrant } from '../contracts/protocol/server-join.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply } from '../http/reply.ts'
@@ -58,7 +60,7 @@ export class DownloadHandler {
     try {
       const body = { token, hostname, agent, fingerprint }
       const options = { timeoutMs: JOIN_TIMEOUT_MS }
-      const { servers } = await callCtsAuth<JoinGrant>(this.paths, JOIN_TOKEN_PATH, body, options)
+      const { servers } = await callCtsAuth<JoinGrant>(this.paths, joinTokenRoute, body, options)
       return [
         'valid',
         ...servers.map(({ address, fingerprint = '' }) => `${address} ${fingerprint}`.trim()),
@@ -70,7 +72,9 @@ export class DownloadHandler {
 
   private async checkToken(request: IncomingMessage): Promise<string> {
     const token = (await readBodyText(request, MAX_TOKEN_BYTES)) ?? ''
-    const { isValid, servers } = await callCtsAuth<TokenCheck>(this.paths, TOKEN_CHECK_PATH, { token })
+    const { isValid, servers } = await callCtsAuth<TokenCheck>(this.paths, checkEnrollmentTokenRoute, {
+      token,
+    })
     const lines = servers.map(({ address = '-', fingerprint = '' }) => `${address} ${fingerprint}`.trim())
     return [isValid ? 'valid' : 'invalid', ...lines].join('\n')
   }

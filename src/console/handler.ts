@@ -1,4 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { type logInRoute, loginMethodsRoute } from '../contracts/access/routes.ts'
+import { consoleOverviewRoute, failoverHistoryRoute } from '../contracts/cluster/routes.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
 import {
   type ConsoleCompletion,
@@ -9,13 +11,11 @@ import {
 } from '../contracts/protocol/console-api.ts'
 import {
   type ConsoleAccount,
-  type LoginAnswerRequest,
-  type LoginRequest,
   type SessionLookupResponse,
   SSO_LOGIN_TIMEOUT_MS,
-  SSO_METHODS_PATH,
 } from '../contracts/protocol/login.ts'
 import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
+import type { AdminRoute, RouteBody } from '../contracts/protocol/route.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { requireShallowJson } from '../http/json-depth.ts'
@@ -24,7 +24,7 @@ import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-err
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { APPLY_PATH, EXPORT_PATH } from '../settings/framework/configuration.ts'
+import { applyConfigurationRoute, exportConfigurationRoute } from '../settings/framework/routes.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
 import { normalizeIp } from '../text/net/ip.ts'
@@ -141,7 +141,7 @@ class ConsoleHandler {
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    if (path === '/console/login') return sendJson(response, await this.fetchStatus(SSO_METHODS_PATH))
+    if (path === '/console/login') return sendJson(response, await this.fetchStatus(loginMethodsRoute))
     const login = await this.requireSession(request, response)
     if (!login) return
     const { session, account } = login
@@ -163,13 +163,18 @@ class ConsoleHandler {
         const caller = { session, address: getClientAddress(request) }
         return sendReply(
           response,
-          await relayToCtsAuth(paths, EXPORT_PATH, { schema: path !== '/console/configuration' }, caller),
+          await relayToCtsAuth(
+            paths,
+            exportConfigurationRoute,
+            { schema: path !== '/console/configuration' },
+            caller,
+          ),
         )
       }
       case '/console/cluster':
-        return sendJson(response, await this.fetchStatus('/v1/console'))
+        return sendJson(response, await this.fetchStatus(consoleOverviewRoute))
       case '/console/changes':
-        return sendJson(response, await this.fetchStatus('/v1/history'))
+        return sendJson(response, await this.fetchStatus(failoverHistoryRoute))
       default:
         return sendError(response, 404, 'no-page', 'Page not found.')
     }
@@ -190,7 +195,7 @@ class ConsoleHandler {
     if (!login) return
     const body = await readJsonBody(request, MAX_OBJECT_BYTES)
     const caller = { session: login.session, address: getClientAddress(request) }
-    return sendReply(response, await relayToCtsAuth(this.deps.paths, APPLY_PATH, body, caller))
+    return sendReply(response, await relayToCtsAuth(this.deps.paths, applyConfigurationRoute, body, caller))
   }
 
   private async runCommand(kind: ConsoleRequestKind, request: IncomingMessage, response: ServerResponse) {
@@ -225,12 +230,12 @@ class ConsoleHandler {
   }
 
   /** Fetches a public status document from cts-auth, through the cache. */
-  private fetchStatus(path: string): Promise<object> {
+  private fetchStatus(route: AdminRoute): Promise<object> {
     const now = performance.now()
-    const cached = this.statusCache.get(path)
+    const cached = this.statusCache.get(route.path)
     if (cached && now - cached.fetchedAt < STATUS_CACHE_TTL_MS) return cached.result
-    const result = callCtsAuth<object>(this.deps.paths, path, { json: true })
-    this.statusCache.set(path, { fetchedAt: now, result })
+    const result = callCtsAuth<object>(this.deps.paths, route, { json: true })
+    this.statusCache.set(route.path, { fetchedAt: now, result })
     return result
   }
 
@@ -329,7 +334,7 @@ function getCookie({ headers }: IncomingMessage, cookie: string): string | undef
 }
 
 /** Returns empty credentials if the body is invalid; cts-auth then rejects the login. */
-function parseLogin(text = ''): LoginRequest | LoginAnswerRequest {
+function parseLogin(text = ''): RouteBody<typeof logInRoute> {
   try {
     const { user, password, conversation, answer } = JSON.parse(text) as Record<string, unknown>
     if (typeof conversation === 'string' && typeof answer === 'string') return { conversation, answer }

@@ -1,15 +1,19 @@
-import type { SsoStartRequest } from '../contracts/protocol/console-api.ts'
 import {
-  type ConsoleAccount,
-  type LoginAnswerRequest,
-  type LoginRequest,
-  type LoginResponse,
-  type SessionLookupResponse,
-  SSO_FINISH_PATH,
-  SSO_START_PATH,
-  type SsoFinishResponse,
-  type SsoStartResponse,
+  finishSsoRoute,
+  logInRoute,
+  logOutRoute,
+  lookUpSessionRoute,
+  startSsoRoute,
+} from '../contracts/access/routes.ts'
+import type { SsoStartRequest } from '../contracts/protocol/console-api.ts'
+import type {
+  ConsoleAccount,
+  LoginResponse,
+  SessionLookupResponse,
+  SsoFinishResponse,
+  SsoStartResponse,
 } from '../contracts/protocol/login.ts'
+import type { RouteBody } from '../contracts/protocol/route.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
@@ -63,8 +67,8 @@ export class ConsoleSessionCache {
   }
 
   /** Rejects if cts-auth cannot verify the credentials either way. */
-  async logIn(body: LoginRequest | LoginAnswerRequest, address: string): Promise<LoginResponse> {
-    const result = await callCtsAuth<LoginResponse>(this.paths, '/v1/log-in', body, {
+  async logIn(body: RouteBody<typeof logInRoute>, address: string): Promise<LoginResponse> {
+    const result = await callCtsAuth<LoginResponse>(this.paths, logInRoute, body, {
       address,
       timeoutMs: LOGIN_TIMEOUT_MS,
     })
@@ -74,13 +78,13 @@ export class ConsoleSessionCache {
 
   /** Starts a login at the identity provider. cts-auth validates the fields. */
   startSso(body: Record<keyof SsoStartRequest, unknown>, address: string): Promise<SsoStartResponse> {
-    return callCtsAuth(this.paths, SSO_START_PATH, body, { address, timeoutMs: LOGIN_TIMEOUT_MS })
+    return callCtsAuth(this.paths, startSsoRoute, body, { address, timeoutMs: LOGIN_TIMEOUT_MS })
   }
 
   /** Finishes it, on this server or another one. */
   async finishSso(body: Record<'pending' | 'query', unknown>, address: string): Promise<SsoFinishResponse> {
     const options = { address, timeoutMs: LOGIN_TIMEOUT_MS }
-    const result = await callCtsAuth<SsoFinishResponse>(this.paths, SSO_FINISH_PATH, body, options)
+    const result = await callCtsAuth<SsoFinishResponse>(this.paths, finishSsoRoute, body, options)
     if (result.ok) this.remember(result.session, result)
     return result
   }
@@ -97,7 +101,7 @@ export class ConsoleSessionCache {
     if (!cached) this.limitLookups(address)
     const account = await callCtsAuth<SessionLookupResponse>(
       this.paths,
-      '/v1/log-in/session',
+      lookUpSessionRoute,
       { session },
       { address },
     )
@@ -131,7 +135,7 @@ export class ConsoleSessionCache {
 
   private async sendLogout(session: string, address: string): Promise<void> {
     try {
-      await callCtsAuth(this.paths, '/v1/log-in/end', { session }, { address })
+      await callCtsAuth(this.paths, logOutRoute, { session }, { address })
     } catch (error) {
       this.retryTimer ??= setTimeout(() => this.retryLogouts(), LOGOUT_RETRY_INTERVAL_MS).unref()
       throw error

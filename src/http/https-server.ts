@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
+import { reportThrottledRoute } from '../contracts/access/routes.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
 import { FileWatcher } from '../platform/daemon/file-watcher.ts'
 import type { Standby } from '../platform/daemon/standby.ts'
@@ -9,7 +10,7 @@ import type { Trigger } from '../platform/daemon/trigger.ts'
 import type { Logger } from '../platform/log.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { callDaemon } from './client/rpc-client.ts'
+import { callRoute } from './client/call-route.ts'
 import {
   limitConnections,
   logThrottledClients,
@@ -99,7 +100,7 @@ export class HttpsServer {
     limitConnections(server, CONNECTION_LIMITS)
     logThrottledClients(server, `port ${this.options.port}`, this.options.log, (ip) => {
       // Best effort: the client has already been logged.
-      callDaemon(this.options.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
+      callRoute(this.options.paths.ctsAuthSocket, reportThrottledRoute, { ip }).catch(() => {})
     })
     server.setTimeout(IDLE_SOCKET_TIMEOUT_MS)
     const { port, standby } = this.options

@@ -5,19 +5,22 @@ import {
   commandResults,
   formatCommandResults,
 } from '../contracts/messages/command-results.ts'
-import { validateRequest } from '../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
+import {
+  explainRoutingRoute,
+  notifierNamesRoute,
+  notifierServiceRoute,
+  showNotifierRoute,
+  testNotifierRoute,
+} from '../contracts/notifier/routes.ts'
 import {
   type ClusterView,
   type CompletionNames,
   EXIT_STATUS_HEADER,
-  type JsonFlagRequest,
-  type NotifierExplainRequest,
-  type NotifierServiceRequest,
-  type NotifierTestRequest,
 } from '../contracts/protocol/local-api.ts'
-import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../contracts/protocol/peer.ts'
+import { recordDeliveriesRoute } from '../contracts/relay/routes.ts'
+import { serveRoute } from '../http/serve-route.ts'
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
@@ -66,15 +69,13 @@ export interface EditedNotifierSettings<Result> {
   readonly view: ClusterView
 }
 
-type JsonRoute<Body> = { Body: Body & JsonFlagRequest }
-
 const TEST_TIMEOUT_MS = 10_000
 
 /** Registers the cts-auth routes behind `netq config ts ... notifier ...`. */
 export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
   const { paths, services, local, log } = deps
   const text = 'text/plain'
-  server.post<{ Body: JsonFlagRequest }>('/v1/notifier/show', async (request, reply) => {
+  serveRoute(server, showNotifierRoute, async (request, reply) => {
     const store = await local.store()
     const settings = await readNotifierSettings(store)
     const running = await services.running('netq-notifier')
@@ -113,7 +114,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       : reply.type(text).send(formatNotifierOverview(overview, paths.notifierLog, Date.now()))
   })
   // Supplies names for shell completion.
-  server.post('/v1/notifier/names', async (): Promise<CompletionNames> => {
+  serveRoute(server, notifierNamesRoute, async (): Promise<CompletionNames> => {
     const { integrations, filters, silences } = await readNotifierSettings(await local.store())
     const byType = Object.groupBy(integrations, ({ type }) => type)
     const toNames = (entries: readonly { readonly name: string }[] = []) => entries.map(({ name }) => name)
@@ -124,16 +125,16 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       silence: toNames(silences),
     }
   })
-  server.post<JsonRoute<NotifierTestRequest>>('/v1/notifier/test', async (request, reply) => {
-    const result = await sendTestNotification(deps, request.body.integration)
+  serveRoute(server, testNotifierRoute, async (request, reply) => {
+    const result = await sendTestNotification(deps, request.input.integration)
     const warned = readProxyWarnings(paths).map((warning) =>
       commandResults.create('proxy-ignored', { warning }),
     )
     return reply.type(text).send(formatCommandResults(request.body, [result, ...warned]))
   })
-  server.post<JsonRoute<NotifierExplainRequest>>('/v1/notifier/explain', async (request, reply) => {
+  serveRoute(server, explainRoutingRoute, async (request, reply) => {
     const store = await local.store()
-    const event = createExampleEvent(request.body?.event ?? {})
+    const event = createExampleEvent(request.input?.event ?? {})
     const explanation = explainRouting(
       event,
       await withSelectedHosts(await readNotifierSettings(store), () => local.reader().agents()),
@@ -142,16 +143,14 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     if (request.body?.json) return explanation
     return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))
   })
-  // The local notifier calls this to have the master record notifications sent during a write outage.
-  server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) => {
-    const schema = peerRequestSchemas.notifier.options[2]
-    const { records } = validateRequest(schema, request.body, 'invalid notification records')
+  serveRoute(server, recordDeliveriesRoute, async (request) => {
+    const { records } = request.input
     await (await deps.master(await deps.view())).record(records)
     return {}
   })
-  server.post<JsonRoute<NotifierServiceRequest>>('/v1/notifier/service', async (request, reply) => {
+  serveRoute(server, notifierServiceRoute, async (request, reply) => {
     const name = 'netq-notifier'
-    const { do: action } = request.body
+    const { do: action } = request.input
     const running = await services.running(name)
     const exit = action === 'status' && !running ? EXIT_STATUS.negative : EXIT_STATUS.success
     const respond = (result: CommandResult) =>
@@ -195,7 +194,9 @@ async function sendTestNotification(deps: NotifierApiDeps, name: string): Promis
   }
 }
 
-function createExampleEvent(overrides: NotifierExplainRequest['event']): Event {
+function createExampleEvent(
+  overrides: { readonly [Key in 'hostname' | 'type' | 'severity' | 'message']?: string | undefined },
+): Event {
   const { hostname: host = 'leaf01', severity = 'ERROR', message } = overrides
   const type = parseEventType(overrides.type ?? 'Link')
   const change = type === 'Link' ? 'swp1: state changed from up to down' : 'example event'

@@ -1,9 +1,6 @@
-import {
-  MAX_VIEW_WAIT_MS,
-  VIEW_CHANGE_PATH,
-  viewChangeSchema,
-} from '../contracts/cluster/cluster-view-schema.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
+import { MAX_VIEW_WAIT_MS, viewChangeSchema } from '../contracts/cluster/cluster-view-schema.ts'
+import { viewChangeRoute } from '../contracts/cluster/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { ChangeSignal } from '../platform/daemon/trigger.ts'
 
 /** The notifier polls this often while the cluster is not at rest, so it needs no wake-up meanwhile. */
@@ -26,7 +23,7 @@ export class ClusterChangeWatch {
     const timeoutMs = MAX_VIEW_WAIT_MS + RESPONSE_MARGIN_MS
     const options = { schema: viewChangeSchema, signal }
     // The notifier's poll reports a failure.
-    const reply = await callDaemon(this.socketPath, VIEW_CHANGE_PATH, {}, timeoutMs, options).catch(() => {})
+    const reply = await callRoute(this.socketPath, viewChangeRoute, {}, timeoutMs, options).catch(() => {})
     if (reply?.hasChanged === false) return 0
     this.changed.notify()
     return UNREST_PAUSE_MS

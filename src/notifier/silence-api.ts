@@ -18,16 +18,14 @@ import {
   commandResults,
   formatCommandResults,
 } from '../contracts/messages/command-results.ts'
-import { validateRequest } from '../contracts/messages/error-http.ts'
-import type { JsonFlagRequest } from '../contracts/protocol/local-api.ts'
+import { addSilenceRoute, endSilenceRoute, silenceByTokenRoute } from '../contracts/notifier/routes.ts'
 import {
   nodeSilenceSchema,
   ruleSilenceSchema,
   type SilenceRequest,
-  TOKEN_SILENCE_PATH,
-  tokenSilenceSchema,
   unsilenceSchema,
 } from '../contracts/protocol/silences.ts'
+import { serveRoute } from '../http/serve-route.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import type { NotifierApiDeps } from './api.ts'
@@ -59,15 +57,18 @@ interface SilenceOutcome {
 
 /** Registers the routes of `netq silence|unsilence`, and of their counterparts in the REST API. */
 export function registerSilenceRoutes(server: FastifyInstance, deps: SilenceApiDeps): void {
-  for (const [verb, change] of Object.entries({ add: addSilence, delete: endSilences })) {
-    server.post<{ Body: JsonFlagRequest }>(`/v1/silences/${verb}`, async ({ raw, body }, reply) => {
+  for (const [route, change] of [
+    [addSilenceRoute, addSilence],
+    [endSilenceRoute, endSilences],
+  ] as const) {
+    serveRoute(server, route, async ({ raw, body }, reply) => {
       const { json: _, ...request } = body ?? {}
       const { results } = await change(deps, request, deps.resolvePerson(raw))
       return reply.type('text/plain').send(formatCommandResults(body, results))
     })
   }
-  server.post(TOKEN_SILENCE_PATH, ({ body }) => {
-    const { do: verb, ...call } = validateRequest(tokenSilenceSchema, body, 'invalid silence')
+  serveRoute(server, silenceByTokenRoute, ({ input }) => {
+    const { do: verb, ...call } = input
     return deps.runWithToken({ ...call, action: `netq ${verb}` }, async (user) => {
       const { silences, results } = await (verb === 'silence' ? addSilence : endSilences)(
         deps,

@@ -1,8 +1,9 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
 import { parseEntryTime } from '../contracts/protocol/entry-id.ts'
+import { relayStatsRoute } from '../contracts/relay/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { fetchPeerAddresses } from '../http/client/peer-addresses.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
 import type { StatsPeers, StoredSampleCounts } from './backfill.ts'
 import type { SampleTimeRange } from './sample-archive.ts'
 import type { StatsStore } from './store.ts'
@@ -52,7 +53,7 @@ export async function handleStatsPeerRequest(store: StatsStore, request: StatsPe
 export function createStatsPeers(ctsAuthSocket: string, archive: 'counters' | 'gauges'): StatsPeers {
   const selector = archive === 'gauges' ? { gauges: true } : {}
   const request = <T>(server: string, body: StatsPeerRequest, schema: z.ZodType<T>) =>
-    callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body, ...selector }, REQUEST_TIMEOUT_MS, {
+    callRoute(ctsAuthSocket, relayStatsRoute, { server, ...body, ...selector }, REQUEST_TIMEOUT_MS, {
       maxBytes: MAX_RESPONSE_BYTES,
       schema,
     })

@@ -4,6 +4,13 @@ import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../config/secrets.ts'
 import { decodeUserText } from '../config/text-decoding.ts'
+import { showBackupsRoute } from '../contracts/backup/routes.ts'
+import {
+  clusterViewRoute,
+  failoverHistoryRoute,
+  showServerConfigRoute,
+  showServersRoute,
+} from '../contracts/cluster/routes.ts'
 import { callDaemon } from '../http/client/rpc-client.ts'
 import { isInContainer } from '../platform/daemon/container.ts'
 import { createSupervisor } from '../platform/daemon/supervisor.ts'
@@ -78,11 +85,11 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const sentinel = (...argv: string[]) =>
     callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
-    capture('cluster/servers.json', () => cts('/v1/servers/show', { json: true })),
-    capture('cluster/config.json', () => cts('/v1/servers/config', { json: true })),
-    capture('cluster/history.json', () => cts('/v1/history', { json: true })),
-    capture('cluster/view.json', () => cts('/v1/view')),
-    capture('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
+    capture('cluster/servers.json', () => cts(showServersRoute.path, { json: true })),
+    capture('cluster/config.json', () => cts(showServerConfigRoute.path, { json: true })),
+    capture('cluster/history.json', () => cts(failoverHistoryRoute.path, { json: true })),
+    capture('cluster/view.json', () => cts(clusterViewRoute.path)),
+    capture('cluster/backups.json', () => cts(showBackupsRoute.path, { json: true })),
     capture('past.json', () => call(paths.historySocket, '/v1/past/figures')),
     capture('redis/info.txt', () => redis('INFO', 'everything')),
     capture('redis/role.txt', () => redis('ROLE')),

@@ -9,3 +9,11 @@ export function readAccessTable(name: 'admin-api' | 'rest-api'): string[][] {
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line) => line.split(' | ').map((cell) => cell.trim()))
 }
+
+/** Lists the routes of the admin API that need a role of a person, and whether operators may use them. */
+export function listPrivilegedRoutes(): { readonly path: string; readonly isForOperators: boolean }[] {
+  return readAccessTable('admin-api').flatMap(([path, body, results]) => {
+    const [, operator, , service] = results.split(' ')
+    return body === '{}' && service === '-' ? { path, isForOperators: operator !== '-' } : []
+  })
+}

@@ -1,6 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { findMisplacement } from '../../contracts/cluster/misplacement.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
+import { otherServersRoute } from '../../contracts/cluster/routes.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { readMemberState } from './local-membership.ts'
@@ -22,7 +23,7 @@ export async function isOnMisplacedServer(paths: InstallPaths): Promise<boolean>
     return false
   }
   // NETQ_ADDRESS may be set for cts-auth alone, which serves this only if it is not misplaced.
-  return callDaemon(paths.ctsAuthSocket, '/v1/others').then(
+  return callRoute(paths.ctsAuthSocket, otherServersRoute, {}).then(
     () => false,
     () => true,
   )

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
 import {
-  AGENT_LOGIN_PATH,
+  agentLoginRoute,
   loginEditResultSchema,
   MAX_LOGIN_BYTES,
 } from '../../contracts/protocol/agent-login.ts'
@@ -145,7 +145,7 @@ async function askServer(host: string, { pins, route, hello, signal }: LoginRequ
   )
   try {
     const incoming = await sendRequest(destination, {
-      path: AGENT_LOGIN_PATH,
+      path: agentLoginRoute.path,
       json: { hello },
       timeouts: { totalMs: RESPONSE_TIMEOUT_MS },
       createTimeoutError: () => new Error('it did not respond in time'),

@@ -8,11 +8,11 @@ import { loadPeerAccountReader, loadPeerCredentialsReader } from '../../platform
 import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/unix-listen.ts'
 import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
+import { createAdminApi } from '../../server/api/admin-server.ts'
 import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts'
 import { registerJoinRoutes } from '../../server/api/cluster/join-server.ts'
 import { registerRenewIdentityRoute } from '../../server/api/cluster/renew-identity.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
-import { createAdminApi } from '../../server/api/routes.ts'
 import { registerAgentLoginRoutes } from '../../server/api/security/agent-logins.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
 import { registerBaselineRoutes } from '../../server/api/settings/baseline.ts'
@@ -23,7 +23,7 @@ import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
 import { answerAsMisplaced } from '../../server/api/status/misplaced-status.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
-import { requireAdminForWrites } from '../../server/auth/authorize.ts'
+import { authorizeRoutes } from '../../server/auth/authorize.ts'
 import { CallerResolver } from '../../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../server/auth/login.ts'
 import { registerSsoLoginRoutes } from '../../server/auth/sso/login.ts'
@@ -195,7 +195,7 @@ async function openSockets(
 ): Promise<void> {
   const adminServer = createServer((request, reply) => api.routing(request, reply))
   const { serviceUid } = callers
-  requireAdminForWrites(api, adminServer, callers, log, audit)
+  authorizeRoutes(api, adminServer, callers, log, audit)
   limitConnectionsPerUser(api.server, callers.peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'Unix socket', log)
   await api.ready()

@@ -1,4 +1,10 @@
 import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import {
+  acceptAlertRoute,
+  acknowledgeAlertRoute,
+  unacknowledgeAlertRoute,
+} from '../../contracts/alerts/routes.ts'
+import { addSilenceRoute, endSilenceRoute } from '../../contracts/notifier/routes.ts'
 import { RULE_HELP } from '../../settings/notifier/commands.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
@@ -16,7 +22,7 @@ export const alertCommands: AdminCommandSpecs = {
     summary: 'Acknowledge a firing alert, to tell others that you are working on it',
     values: { remark: `up to ${MAX_COMMENT_CHARS} characters, shown with the alert` },
     examples: ["netq ack alert 12 comment 'replacing the optic, ticket 4711'"],
-    path: '/v1/alerts/ack',
+    route: acknowledgeAlertRoute,
     body: (args) => ({ id: args['alert-id'], comment: args.remark }),
   },
   'accept alert <alert-id> [comment <remark>...]': {
@@ -24,12 +30,12 @@ export const alertCommands: AdminCommandSpecs = {
     aliases: { close: 'accept' },
     values: { remark: `up to ${MAX_COMMENT_CHARS} characters, shown with the alert` },
     examples: ["netq accept alert 12 comment 'server02 is retired'"],
-    path: '/v1/alerts/accept',
+    route: acceptAlertRoute,
     body: (args) => ({ id: args['alert-id'], comment: args.remark }),
   },
   'unack alert <alert-id>': {
     summary: 'Remove the acknowledgment of an alert',
-    path: '/v1/alerts/unack',
+    route: unacknowledgeAlertRoute,
     body: (args) => ({ id: args['alert-id'] }),
   },
 }
@@ -52,7 +58,7 @@ export const silenceCommands: AdminCommandSpecs = {
         "netq silence site=ams from 'sat 22:00 Europe/Amsterdam' until 02:00 weekly",
         "netq silence role=leaf from 22:00 until 02:00 comment 'upgrade, ticket 4711'",
       ],
-      path: '/v1/silences/add',
+      route: addSilenceRoute,
       body: (args) => ({ hostnames: args.hostnames, interface: args.interface, ...toWindow(args) }),
     },
   'unsilence <name> [interface <interface>]': {
@@ -64,14 +70,14 @@ export const silenceCommands: AdminCommandSpecs = {
       },
     },
     examples: ['netq unsilence leaf01', 'netq unsilence silence-2'],
-    path: '/v1/silences/delete',
+    route: endSilenceRoute,
     body: (args) => ({ name: args.name, interface: args.interface }),
   },
   // On the route of the form without `from`, an older server would ignore the start and silence at once.
   [`config ts add notifier silence <key> <value> from <start> ${SILENCE_END} [weekly] ${COMMENT}`]: {
     summary: 'Silence matching events from a later time on',
     values: { ...RULE_HELP, ...WINDOW_HELP },
-    path: '/v1/silences/add',
+    route: addSilenceRoute,
     body: (args) => ({ rule: [args.key, args.value], ...toWindow(args) }),
   },
 }

@@ -1,3 +1,4 @@
+import { acceptLossRoute, learnBaselineRoute } from '../../contracts/alerts/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 export const baselineCommands: AdminCommandSpecs = {
@@ -5,11 +6,11 @@ export const baselineCommands: AdminCommandSpecs = {
     summary: 'Stop expecting something that used to work, so that netq check reachability passes without it',
     values: { 'loss-id': 'the Loss ID of a failure of netq check reachability' },
     examples: ['netq config ts accept loss 3fa9c1', 'netq config ts accept loss all'],
-    path: '/v1/baseline/accept',
+    route: acceptLossRoute,
     body: (args) => ({ id: args.all ? 'all' : args['loss-id'] }),
   },
   'config ts learn baseline': {
     summary: 'Expect everything that works now, without waiting two minutes. This accepts no loss',
-    path: '/v1/baseline/learn',
+    route: learnBaselineRoute,
   },
 }

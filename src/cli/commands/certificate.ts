@@ -1,3 +1,8 @@
+import {
+  addCertificateRoute,
+  deleteCertificateRoute,
+  showCertificateRoute,
+} from '../../contracts/access/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readPemFiles } from '../core/pem-files.ts'
 
@@ -11,7 +16,7 @@ export const certificateCommands: AdminCommandSpecs = {
     },
     examples: ['netq config ts add certificate fullchain.pem key privkey.pem'],
     readsFile: true,
-    path: '/v1/certificate/add',
+    route: addCertificateRoute,
     body: (args) => {
       const [certificate, privateKey] = readPemFiles(
         [String(args.file), 'certificate'],
@@ -22,10 +27,10 @@ export const certificateCommands: AdminCommandSpecs = {
   },
   'config ts show certificate': {
     summary: "Show the certificate of this server's console and REST API, with its names and expiry",
-    path: '/v1/certificate/show',
+    route: showCertificateRoute,
   },
   'config ts del certificate': {
     summary: "Delete this server's installed certificate and key, and return to the generated certificate",
-    path: '/v1/certificate/delete',
+    route: deleteCertificateRoute,
   },
 }

@@ -2,6 +2,7 @@ import type { ChangeJson } from '../../contracts/change-gate/change.ts'
 import { formatChangeReport } from '../../contracts/change-gate/format.ts'
 import { DEFAULT_END_TIMEOUT_MS, toGateExitStatus } from '../../contracts/change-gate/report.ts'
 import type { SettlingReply } from '../../contracts/change-gate/requests.ts'
+import { endChangeRoute } from '../../contracts/change-gate/routes.ts'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/json.ts'
@@ -60,7 +61,7 @@ async function sendEnd(
 ): Promise<ChangeJson | SettlingReply | EndFailure> {
   const chunks: Buffer[] = []
   const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
-  const request = () => ({ path: '/v1/change/end', body })
+  const request = () => ({ path: endChangeRoute.path, body })
   const command = { usage: 'change end', summary: '', handledBy: 'cts-auth', mutates: true, request } as const
   await runRemoteCommand(command, { json: true }, { ...context, io: { ...context.io, out } })
   try {

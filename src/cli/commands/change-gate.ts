@@ -1,3 +1,4 @@
+import { beginChangeRoute, deleteChangeRoute } from '../../contracts/change-gate/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { type CliCommand, toAdminCommands } from '../core/command.ts'
 
@@ -22,7 +23,7 @@ export const changeGateCommands: readonly CliCommand[] = [
       summary: 'Take a snapshot before planned work, and optionally silence its nodes until it ends',
       values: { ...PATTERN_HELP, remark: 'shown in the report' },
       examples: ['netq change begin upgrade-4711 nodes spine01 silence 1h'],
-      path: '/v1/change/begin',
+      route: beginChangeRoute,
       body: (args) => ({
         ...toCommonFields(args),
         nodes: args.hostnames,
@@ -54,7 +55,7 @@ export const changeGateCommands: readonly CliCommand[] = [
   ...toAdminCommands({
     'change delete <change-name>': {
       summary: 'Abandon an open change and end its silence, or delete the report of an ended one',
-      path: '/v1/change/delete',
+      route: deleteChangeRoute,
       body: (args) => ({ name: args['change-name'] }),
     },
   }),

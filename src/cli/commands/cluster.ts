@@ -1,9 +1,22 @@
+import { decommissionRoute, hardenRoute, showSecurityRoute } from '../../contracts/access/routes.ts'
+import { backUpRoute, showBackupsRoute } from '../../contracts/backup/routes.ts'
 import { createUnknownHealth, formatClusterHealth } from '../../contracts/cluster/health.ts'
-import type {
-  AddServersRequest,
-  DecommissionRequest,
-  TrustServerRequest,
-} from '../../contracts/protocol/local-api.ts'
+import {
+  addServersRoute,
+  cancelChangesRoute,
+  checkClusterRoute,
+  deleteServersRoute,
+  failoverHistoryRoute,
+  renewIdentityRoute,
+  repairDataRoute,
+  resetClusterRoute,
+  rotateKeyRoute,
+  showServerConfigRoute,
+  showServersRoute,
+  stepDownRoute,
+  trustServerRoute,
+} from '../../contracts/cluster/routes.ts'
+import type { RouteBody } from '../../contracts/protocol/route.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'
@@ -21,8 +34,8 @@ export const clusterCommands: AdminCommandSpecs = {
       address: { description: 'three IPv4 or three IPv6 addresses, master first', completeFrom: 'servers' },
     },
     examples: ['netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7'],
-    path: '/v1/servers',
-    body: (args): AddServersRequest => ({
+    route: addServersRoute,
+    body: (args): RouteBody<typeof addServersRoute> => ({
       addresses: String(args.address).split(' '),
       ...(args['dry-run'] && { dryRun: true }),
     }),
@@ -34,22 +47,25 @@ export const clusterCommands: AdminCommandSpecs = {
       fingerprint: 'at least the first 8 bytes of its certificate fingerprint: AB:CD:...',
     },
     examples: ['netq config ts trust server 10.0.0.7 fingerprint 0A:1B:2C:3D:4E:5F:60:71'],
-    path: '/v1/servers/trust',
-    body: (args): TrustServerRequest => ({ server: String(args.ip), fingerprint: String(args.fingerprint) }),
+    route: trustServerRoute,
+    body: (args): RouteBody<typeof trustServerRoute> => ({
+      server: String(args.ip),
+      fingerprint: String(args.fingerprint),
+    }),
   },
   'config ts show server [<ip>]': {
     summary: "Show each server's role, status and time in that state",
     values: { ip: { description: 'show details of this server', completeFrom: 'servers' } },
-    path: '/v1/servers/show',
+    route: showServersRoute,
     body: ({ ip }) => ({ address: ip }),
   },
   'config ts show server config': {
     summary: 'Compare the configured and the actual state of each server',
-    path: '/v1/servers/config',
+    route: showServerConfigRoute,
   },
   'config ts check': {
     summary: 'Check cluster health. Exit status: 0 healthy, 1 degraded, 2 not writable or health unknown',
-    path: '/v1/check',
+    route: checkClusterRoute,
     mutates: false,
     timeoutMs: CHECK_TIMEOUT_MS,
     onUnreachable(reason, args) {
@@ -59,58 +75,58 @@ export const clusterCommands: AdminCommandSpecs = {
   },
   'config ts show history': {
     summary: 'Show every failover and switchover, with its time, cause and write outage',
-    path: '/v1/history',
+    route: failoverHistoryRoute,
   },
   'config ts show backups': {
     summary: 'List the backups on this server, and show the last restore',
-    path: '/v1/backups/show',
+    route: showBackupsRoute,
   },
   'config ts show security': {
     summary: 'List the weak security settings, each with its consequence and the command that fixes it',
-    path: '/v1/security/show',
+    route: showSecurityRoute,
   },
   'config ts harden [dry-run] [yes]': {
     summary: 'Close enrollment, anonymous reads and writes, and clear text. First lists who is locked out',
     examples: ['netq config ts harden dry-run'],
-    path: '/v1/harden',
+    route: hardenRoute,
     body: (args) => ({ dryRun: args['dry-run'] }),
   },
   'config ts backup': {
     summary: "Create an on-demand backup of this server's data store",
-    path: '/v1/backup',
+    route: backUpRoute,
   },
   ...restoreCommands,
   'config ts del server [yes]': {
     summary: 'Disable high availability. The master continues standalone and keeps all data',
-    path: '/v1/servers/delete',
+    route: deleteServersRoute,
   },
-  'config ts cancel': { summary: 'Cancel a pending cluster change or restore', path: '/v1/cancel' },
+  'config ts cancel': { summary: 'Cancel a pending cluster change or restore', route: cancelChangesRoute },
   'config ts step-down': {
     summary: 'Switch over from this master to the next in-sync replica. The server list is unchanged',
-    path: '/v1/step-down',
+    route: stepDownRoute,
   },
   'config ts rotate key': {
     summary: "Replace the cluster key, from which the servers' passwords derive. Console sessions end",
-    path: '/v1/key/rotate',
+    route: rotateKeyRoute,
   },
   'config ts renew identity [yes]': {
     summary: 'Turn a clone of a member, or a member whose address has changed, into a new server',
-    path: '/v1/identity/renew',
+    route: renewIdentityRoute,
   },
   'config ts repair data [yes]': {
     summary: 'Give up damaged Redis data that no server can replace, and keep what precedes it',
-    path: '/v1/repair',
+    route: repairDataRoute,
   },
   'config ts reset-cluster [yes]': {
     summary: 'Rebuild the Sentinel state. Stored data is not modified',
-    path: '/v1/reset',
+    route: resetClusterRoute,
   },
   'decommission <hostname> [yes|purge]': {
     summary: 'Remove retired hosts but keep their history. purge skips confirmation, except for patterns',
     examples: ['netq decommission leaf07', 'netq decommission vm* yes'],
-    path: '/v1/decommission',
+    route: decommissionRoute,
     // As in NetQ, `purge` confirms one host. For a pattern, the operator must first see the matching hosts.
-    body: ({ hostname, purge }): DecommissionRequest => ({
+    body: ({ hostname, purge }): RouteBody<typeof decommissionRoute> => ({
       hostname: String(hostname),
       ...(purge && !selectsSeveral(String(hostname)) && { yes: true }),
     }),

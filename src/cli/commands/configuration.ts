@@ -1,15 +1,14 @@
 import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { attempt } from '../../attempt.ts'
-import { INSTALL_LINE_PATH } from '../../contracts/protocol/node-setup.ts'
-import { JOIN_LINE_PATH } from '../../contracts/protocol/server-join.ts'
+import { installLineRoute } from '../../contracts/access/routes.ts'
+import { joinLineRoute } from '../../contracts/cluster/routes.ts'
 import {
-  APPLY_PATH,
   type ApplyRequest,
-  EXPORT_PATH,
   MAX_CONFIGURATION_BYTES,
   SECRET_REFERENCE_PATTERN,
 } from '../../settings/framework/configuration.ts'
+import { applyConfigurationRoute, exportConfigurationRoute } from '../../settings/framework/routes.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
@@ -43,7 +42,7 @@ export const configurationCommands: AdminCommandSpecs = {
       ip: 'address at which the nodes reach this server',
       span: 'lifetime of its token (default: 1d)',
     },
-    path: INSTALL_LINE_PATH,
+    route: installLineRoute,
     body: ({ ip, span }) => ({ address: ip, forMs: span && parseDuration(String(span)) }),
   },
   'setup join <address>... [expires <span>]': {
@@ -61,7 +60,7 @@ export const configurationCommands: AdminCommandSpecs = {
       span: 'lifetime of the lines (default and maximum: 1h)',
     },
     examples: ['netq setup join 10.0.0.5 10.0.0.6 10.0.0.7'],
-    path: JOIN_LINE_PATH,
+    route: joinLineRoute,
     body: ({ address, span }) => ({
       addresses: String(address).split(' '),
       forMs: span && parseDuration(String(span)),
@@ -71,7 +70,7 @@ export const configurationCommands: AdminCommandSpecs = {
     summary:
       'Print the labels, intent, devices, thresholds, channels, filters and settings as one file, or its JSON Schema',
     examples: ['netq export'],
-    path: EXPORT_PATH,
+    route: exportConfigurationRoute,
     body: ({ schema }) => ({ schema }),
   },
   'apply <file> [dry-run] [prune]': {
@@ -79,7 +78,7 @@ export const configurationCommands: AdminCommandSpecs = {
     values: { file: 'path of a YAML or JSON file, as `netq export` prints it, or - for standard input' },
     examples: ['netq apply netq-config.yml dry-run'],
     readsFile: true,
-    path: APPLY_PATH,
+    route: applyConfigurationRoute,
     body({ file, 'dry-run': dryRun, prune }) {
       const upload = readUpload(String(file), MAX_CONFIGURATION_BYTES, 'Apply one section at a time.')
       return {
@@ -93,7 +92,7 @@ export const configurationCommands: AdminCommandSpecs = {
   'del channel <integration>': {
     summary: 'Delete a notification channel of any type',
     values: { integration: { description: 'name of the channel', completeFrom: 'integrations' } },
-    path: APPLY_PATH,
+    route: applyConfigurationRoute,
     body: ({ integration }) => ({ do: 'delete', what: 'channels', name: integration }),
   },
 }

@@ -1,3 +1,10 @@
+import {
+  endDrillRoute,
+  restoreDataRoute,
+  restoreDrillRoute,
+  restoreSettingsRoute,
+} from '../../contracts/backup/routes.ts'
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
 
@@ -14,39 +21,38 @@ function readIdentityOnce(path: string, isConfirmed: boolean): string {
 const file = { description: 'path, or backup name from `show backups`', completeFrom: 'backups' } as const
 
 /** Declares a restore that may name an identity file. */
-const declareKeyedRestore = (path: string, summary: string): AdminCommandSpecs[string] => ({
+const declareKeyedRestore = (route: AdminRoute, summary: string): AdminCommandSpecs[string] => ({
   summary,
   values: { file, 'identity-file': 'path of a file with the private key, as written by age-keygen' },
   readsFile: true,
-  path,
+  route,
   body: ({ file, 'identity-file': identity, yes }) => ({
     file,
     ...(identity !== undefined && { privateKey: readIdentityOnce(String(identity), yes === true) }),
   }),
 })
 
-/** Each option has its own route, because an older cts-auth would ignore it in the body and restore. */
 export const restoreCommands: AdminCommandSpecs = {
   'config ts restore <file> [yes]': {
     summary: 'Replace the stored data with a backup, without stopping the cluster',
     values: { file },
-    path: '/v1/restore',
+    route: restoreDataRoute,
     body: ({ file }) => ({ file }),
   },
   'config ts restore <file> identity <identity-file> [yes]': declareKeyedRestore(
-    '/v1/restore',
+    restoreDataRoute,
     'Replace the stored data with an encrypted backup',
   ),
   'config ts restore <file> replace-settings [identity <identity-file>] [yes]': declareKeyedRestore(
-    '/v1/restore/settings',
+    restoreSettingsRoute,
     'Replace the stored data and the settings with a backup. Deleted settings return, and newer ones go',
   ),
   'config ts restore <file> drill [identity <identity-file>] [yes]': declareKeyedRestore(
-    '/v1/restore/drill',
+    restoreDrillRoute,
     'Practice a restore on a spare server, which then notifies, polls and probes nothing',
   ),
   'config ts del drill [yes]': {
     summary: 'End a restore drill, and delete its data and settings from this server',
-    path: '/v1/drill/delete',
+    route: endDrillRoute,
   },
 }

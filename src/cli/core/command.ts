@@ -1,3 +1,4 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
 import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
 import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -72,7 +73,7 @@ type DaemonCommand = Extract<CliCommand, { request: unknown }>
 
 interface AdminCommandSpec
   extends Omit<DaemonCommand, 'usage' | 'handledBy' | 'queryName' | 'needsConfirmation' | 'request'> {
-  readonly path: string
+  readonly route: AdminRoute
   /** Builds the request body. Undefined properties are not sent, and `yes` and `json` are added. */
   body?(args: QueryArguments): object
 }
@@ -82,14 +83,14 @@ export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 
 /** Commands other than `config ts show` mutate by default. Those that accept `yes` need confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
-  return Object.entries(specs).map(([usage, { path, body, displayUsage, ...spec }]) => ({
+  return Object.entries(specs).map(([usage, { route, body, displayUsage, ...spec }]) => ({
     mutates: usage.split(' ')[2] !== 'show',
     ...spec,
     usage: `${usage} [json]`,
     ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),
     handledBy: 'cts-auth',
     needsConfirmation: usage.includes('[yes'),
-    request: (args) => ({ path, body: { yes: args.yes, ...body?.(args), json: args.json } }),
+    request: (args) => ({ path: route.path, body: { yes: args.yes, ...body?.(args), json: args.json } }),
   }))
 }
 

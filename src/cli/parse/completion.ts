@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs'
+import { completionNamesRoute } from '../../contracts/cluster/routes.ts'
+import { notifierNamesRoute } from '../../contracts/notifier/routes.ts'
 import type { CompletionNames, QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../contracts/queries/specs.ts'
 import { readBodyText } from '../../platform/net/body.ts'
@@ -87,7 +89,10 @@ export async function completeCommandLine(
     return filterByPrefix([...(targets.isDemo ? ['--on'] : []), '--help', '--site', '--watch'], typed)
   const target = on === '' ? targets.servers[0]! : getTargetByName(targets, on)
   if (expectsSite) {
-    const names = await fetchNames({ daemon: 'cts-auth', path: '/v1/names', list: 'sites' }, target)
+    const names = await fetchNames(
+      { daemon: 'cts-auth', path: completionNamesRoute.path, list: 'sites' },
+      target,
+    )
     const earlier = typed.slice(0, typed.lastIndexOf(',') + 1)
     return filterByPrefix([ALL_SITES, ...names.map((name) => earlier + name)], typed === '=' ? '' : typed)
   }
@@ -146,10 +151,10 @@ function planLookup(
   if (list === 'hosts') return toNetqdLookup({ prefix: typed })
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
   if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_COMPLETION_ARGUMENT })
-  if (list === 'chosen') return { daemon: 'cts-auth', path: '/v1/notifier/names', list: before.at(-1)! }
+  if (list === 'chosen') return { daemon: 'cts-auth', path: notifierNamesRoute.path, list: before.at(-1)! }
   if (list === 'integrations' || list === 'filter' || list === 'silence')
-    return { daemon: 'cts-auth', path: '/v1/notifier/names', list }
-  if (list) return { daemon: 'cts-auth', path: '/v1/names', list }
+    return { daemon: 'cts-auth', path: notifierNamesRoute.path, list }
+  if (list) return { daemon: 'cts-auth', path: completionNamesRoute.path, list }
   if (!('queryName' in command) || command.queryName === undefined) return undefined
   const { takesHostname, prefixes } = getCommandGrammar(command)
   const [first = ''] = before

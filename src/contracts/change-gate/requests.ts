@@ -9,9 +9,6 @@ import { findPatternProblem } from './patterns.ts'
 import { DEFAULT_END_TIMEOUT_MS, DEFAULT_SETTLE_MS } from './report.ts'
 import { gateReportSchema } from './storage.ts'
 
-/** The route of cts-auth to which netqd passes the requests that arrive through the REST API. */
-export const TOKEN_CHANGE_GATE_PATH = '/v1/change/by-token'
-
 export const MAX_PATTERNS = 100
 const MAX_DURATION_MS = 7 * 86_400_000
 
@@ -82,14 +79,6 @@ export interface SettlingReply {
   readonly since: number
   readonly reason: string
 }
-
-/** It carries the token itself, so that no process of the service user can invent a name. */
-export const tokenChangeGateSchema = z.object({
-  token: z.string().max(200),
-  address: z.string().max(100),
-  do: z.enum(['begin', 'end', 'delete']),
-  request: z.record(z.string(), z.unknown()),
-})
 
 /** The argument of `EVALUATE_CHANGE_QUERY`. Times are in epoch milliseconds by the master's clock. */
 export const evaluationRequestSchema = z.object({

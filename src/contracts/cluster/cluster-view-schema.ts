@@ -72,16 +72,9 @@ export const clusterViewSchema = z.object({
   duties: optionalField(reportedDutiesSchema),
   /** Only from a misplaced server, which lists no servers: true if a member accepts writes. */
   acceptsWrites: optionalField(z.boolean()),
-  /** Set if all servers are in order, and VIEW_CHANGE_PATH will tell when one changes. */
+  /** Set if all servers are in order, and `viewChangeRoute` will tell when one changes. */
   isResting: optionalField(z.literal(true)),
 })
 
-export interface ClusterViewRequest {
-  /** Accepts the control loop's last view while the cluster rests. Its figures are a few seconds old. */
-  readonly acceptsResting?: boolean
-}
-
-/** Responds when the cluster stops resting, at once if it does not rest, and else after MAX_VIEW_WAIT_MS. */
-export const VIEW_CHANGE_PATH = '/v1/view/change'
 export const MAX_VIEW_WAIT_MS = 30_000
 export const viewChangeSchema = z.object({ hasChanged: z.boolean() })

@@ -2,6 +2,7 @@ import { createHmac, hash } from 'node:crypto'
 import { z } from 'zod'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { ipSchema, optionalField } from '../schemas.ts'
+import type { AdminRoute } from './route.ts'
 
 /** An agent's Redis user is this prefix and its hostname. */
 export const AGENT_USER_PREFIX = 'agent:'
@@ -22,12 +23,19 @@ export function deriveAgentLogin(secret: string): AgentLogin {
   return { password, readKey, verifiers: `${hash('sha256', password)} ${hash('sha256', readKey)}` }
 }
 
-/** The route of port 9002 at which an agent asks for a login. netqd passes it on to cts-auth's route. */
-export const AGENT_LOGIN_PATH = '/v1/agent-login'
 export const MAX_LOGIN_BYTES = 8192
 
 /** The arguments of netq_hello, at least up to the verifiers. The function validates each. */
 export const loginRequestSchema = z.object({ hello: z.array(z.string().max(1024)).min(9).max(10).readonly() })
+
+/** An agent asks for a login on port 9002, and netqd passes the request on to cts-auth under the same path. */
+export const agentLoginRoute = {
+  path: '/v1/agent-login',
+  role: 'service',
+  auditName: 'agent login request',
+  schema: () => loginRequestSchema,
+  invalid: 'invalid login request',
+} satisfies AdminRoute
 
 const sha1Schema = z.string().regex(/^[0-9a-f]{40}$/)
 

@@ -1,6 +1,7 @@
 /** The peer call with which a server has the master accept losses or learn the baseline. */
 
 import { z } from 'zod'
+import { LOSS_SELECTOR_PATTERN } from '../alerts/routes.ts'
 import { safeTextSchema } from '../schemas.ts'
 import { alertIdSchema } from './alert-acknowledgment.ts'
 
@@ -11,12 +12,9 @@ export const BASELINE_QUERY_TIMEOUT_MS = 45_000
 export const MAX_LISTED_LOSSES = 1000
 export const MAX_BASELINE_RESPONSE_BYTES = 16_000_000
 
-/** The ID of one loss, or `all`. */
-export const lossSelectorSchema = z.string().regex(/^([0-9a-f]{6}|all)$/)
-
 /** These are also the arguments of `EDIT_BASELINE_QUERY`. */
 export const baselineCommandSchema = z.union([
-  z.object({ accept: lossSelectorSchema }),
+  z.object({ accept: z.string().regex(LOSS_SELECTOR_PATTERN) }),
   z.object({ alert: alertIdSchema }),
   z.object({ learn: z.literal(true) }),
 ])

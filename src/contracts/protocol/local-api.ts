@@ -46,79 +46,24 @@ export const READ_ONLY_USER_PREFIX = 'read-only:'
 export const MAX_PAGE_ROWS = 10_000
 
 /**
- * Response of POST /v1/names and /v1/notifier/names on cts-auth: names for completion, grouped by type. The
- * types are servers and backups; and integrations (all, and per type), filters and silences.
+ * Names for completion, grouped by type. The types
+ * are servers and backups; and integrations (all, and per type), filters and silences.
  */
 export type CompletionNames = Readonly<Record<string, readonly string[]>>
 
-/** POST /v1/servers on cts-auth: `netq config ts add server`. Streams. */
-export interface AddServersRequest extends JsonFlagRequest {
-  /** The addresses as typed. cts-auth validates them. */
-  readonly addresses: readonly string[]
-  readonly dryRun?: boolean
-}
-
-/** POST /v1/servers/trust on cts-auth: `netq config ts trust server <ip> fingerprint <text>`. Streams. */
-export interface TrustServerRequest extends JsonFlagRequest {
-  readonly server: string
-  /** The fingerprint or a prefix of it (see text/net/fingerprint.ts). */
-  readonly fingerprint: string
-}
-
-/** POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. */
-export interface DecommissionRequest extends ConfirmableRequest {
-  /** A hostname or glob. */
-  readonly hostname: string
-}
-
-/** POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <host> [fingerprint <f>] [yes]`. */
-export interface AcceptAgentRequest extends ConfirmableRequest {
-  /** A hostname or glob. */
-  readonly hostname?: string
-  /** The fingerprint of the agent's secret. */
-  readonly fingerprint?: string
-}
-
 /**
- * A streaming command that only prints its plan unless `yes` is set. This is the whole request of POST
- * /v1/servers/delete (`netq config ts del server`) and /v1/reset (`... reset-cluster`) on cts-auth.
- */
-export interface ConfirmableRequest extends JsonFlagRequest {
-  readonly yes?: boolean
-}
-
-/**
- * POST /v1/history (`netq config ts show history`), /v1/check (`netq config ts check`), /v1/servers/config
- * (`... show server config`), /v1/cancel and /v1/step-down on cts-auth. With `json`, a streaming response has
- * one `{code, facts, sentence}` line per step (messages/progress.ts) and ends with `{exit}`.
+ * With `json`, a streaming response has one `{code, facts, sentence}` line per step (messages/progress.ts)
+ * and ends with `{exit}`.
  */
 export interface JsonFlagRequest {
   readonly json?: boolean
 }
 
-/** POST /v1/harden on cts-auth: `netq config ts harden [dry-run] [yes]`. Streams. */
-export interface HardenRequest extends ConfirmableRequest {
-  readonly dryRun?: boolean
-}
-
-/** POST /v1/blueprint/add and /v1/intent/add on cts-auth, which validates the file. */
+/** A blueprint or an intent file, which cts-auth validates. */
 export interface UploadFileRequest extends JsonFlagRequest {
   /** The file name, for error messages. */
   readonly file?: string
   readonly text: string
-}
-
-/** POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. */
-export interface RestoreRequest extends ConfirmableRequest {
-  /** A path, or the name of a backup that `show backups` lists. */
-  readonly file: string
-  /** The content of an age identity file, for an encrypted backup. It is never stored or logged. */
-  readonly privateKey?: string
-}
-
-/** POST /v1/servers/show on cts-auth: `netq config ts show server [<ip>] [json]`. */
-export interface ShowServersRequest extends JsonFlagRequest {
-  readonly address?: string
 }
 
 /** The contents of the agent's status file, `run/netq/netq-agent.json`. Times are in epoch milliseconds. */
@@ -172,7 +117,7 @@ export const EXIT_LINE_PREFIX = '\u0000exit '
 /** The cluster state that cts-auth provides to the other local daemons. */
 export type ClusterView = SchemaOutput<typeof clusterViewSchema>
 
-/** POST /v1/notifier/edit on cts-auth: `netq config ts add|del notifier ...`. */
+/** The body of `netq config ts add|del notifier ...`. */
 export type NotifierConfigEdit =
   | {
       readonly do: 'add-integration'
@@ -203,18 +148,3 @@ export type NotifierConfigEdit =
   | { readonly do: 'set-loglevel'; readonly level: string }
   | { readonly do: 'del-loglevel' }
   | { readonly do: 'del'; readonly what: string; readonly name: string }
-
-/** POST /v1/notifier/test on cts-auth: sends a test notification to an integration. */
-export interface NotifierTestRequest {
-  readonly integration: string
-}
-
-/** POST /v1/notifier/explain on cts-auth: shows how an event would be routed. */
-export interface NotifierExplainRequest {
-  readonly event: Readonly<Partial<Record<'hostname' | 'type' | 'severity' | 'message', string>>>
-}
-
-/** POST /v1/notifier/service on cts-auth: `netq config ts (start|stop|status|restart) notifier`. */
-export interface NotifierServiceRequest {
-  readonly do: 'start' | 'stop' | 'status' | 'restart'
-}

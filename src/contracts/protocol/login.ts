@@ -6,18 +6,6 @@ import type { UserRole } from './roles.ts'
 /** The browser's IP address, on each request that the console makes to cts-auth for a user. */
 export const CLIENT_ADDRESS_HEADER = 'netq-client-address'
 
-/** POST /v1/log-in on cts-auth: authenticates an account. For the console and administrators only. */
-export interface LoginRequest {
-  readonly user: string
-  readonly password: string
-}
-
-/** POST /v1/log-in also takes the answer to a prompt, from the address that started the login. */
-export interface LoginAnswerRequest {
-  readonly conversation: string
-  readonly answer: string
-}
-
 /** The user of a session, and their rights on this server. */
 export interface ConsoleAccount {
   readonly user: string
@@ -43,11 +31,6 @@ export type LoginResponse = { readonly messages?: readonly LoginMessage[] } & (
     }
 )
 
-/** POST /v1/log-in/session on cts-auth looks up a session. POST /v1/log-in/end revokes it on all servers. */
-export interface SessionRequest {
-  readonly session: string
-}
-
 export type SessionLookupResponse =
   | {
       readonly user?: undefined
@@ -55,11 +38,6 @@ export type SessionLookupResponse =
       readonly ended?: SessionEndReason
     }
   | ConsoleAccount
-
-/** The routes of cts-auth behind /console/login, /console/sso/start and /console/sso/finish. */
-export const SSO_METHODS_PATH = '/v1/log-in/methods'
-export const SSO_START_PATH = '/v1/log-in/sso/start'
-export const SSO_FINISH_PATH = '/v1/log-in/sso/finish'
 
 /** The time for a user to log in at the provider. */
 export const SSO_LOGIN_TIMEOUT_MS = 600_000

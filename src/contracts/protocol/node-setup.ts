@@ -4,10 +4,6 @@
 export const DOWNLOAD_PATH = '/download/'
 export const INSTALL_SCRIPT = 'install.sh'
 
-/** On cts-auth's sockets. */
-export const INSTALL_LINE_PATH = '/v1/setup/node'
-export const TOKEN_CHECK_PATH = '/v1/setup/check-token'
-
 export interface TokenCheck {
   readonly isValid: boolean
   /** A standalone server has no address, because the node knows better how it reaches it. */

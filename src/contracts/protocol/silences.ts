@@ -2,9 +2,6 @@ import { z } from 'zod'
 import { FILTER_RULE_KEYS } from '../events/notifications.ts'
 import { commentSchema } from './alert-acknowledgment.ts'
 
-/** The route of cts-auth to which netqd passes the changes that arrive through the REST API. */
-export const TOKEN_SILENCE_PATH = '/v1/silences/by-token'
-
 const patternSchema = z.string().min(1).max(1000)
 /** As on the command line, or in epoch seconds. */
 const timeSchema = z.union([z.string().max(100), z.number().transform(String)]).optional()
@@ -34,11 +31,3 @@ export type SilenceRequest = z.infer<typeof nodeSilenceSchema | typeof ruleSilen
 /** `name` may also be the hostnames that were silenced. */
 export const unsilenceSchema = z.strictObject({ name: patternSchema, interface: patternSchema.optional() })
 export type UnsilenceRequest = z.infer<typeof unsilenceSchema>
-
-/** It carries the token itself, so that no process of the service user can invent a name. */
-export const tokenSilenceSchema = z.object({
-  token: z.string().max(200),
-  address: z.string().max(100),
-  do: z.enum(['silence', 'unsilence']),
-  request: z.record(z.string(), z.unknown()),
-})

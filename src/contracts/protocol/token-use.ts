@@ -2,9 +2,6 @@ import { z } from 'zod'
 import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
 import { counterSchema, ipSchema, type SchemaOutput } from '../schemas.ts'
 
-/** The route of cts-auth to which netqd reports the requests that presented an API token. */
-export const TOKEN_USE_PATH = '/v1/tokens/used'
-
 /** Keeps a report below the 64 KB limit of the route. */
 export const MAX_TOKEN_USES_PER_REPORT = 200
 
@@ -28,4 +25,6 @@ const tokenUseSchema = z.object({
 })
 export type TokenUse = SchemaOutput<typeof tokenUseSchema>
 
-export const tokenUseReportSchema = z.object({ uses: z.array(tokenUseSchema).max(MAX_TOKEN_USES_PER_REPORT) })
+export const tokenUseReportSchema = z.object({
+  uses: z.array(tokenUseSchema).max(MAX_TOKEN_USES_PER_REPORT).readonly(),
+})

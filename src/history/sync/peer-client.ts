@@ -3,8 +3,9 @@ import {
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
 } from '../../contracts/protocol/peer.ts'
+import { relayHistoryRoute } from '../../contracts/relay/routes.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { fetchPeerAddresses } from '../../http/client/peer-addresses.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { HistoryPeers } from './backfill.ts'
 
 /** Allows for the request being relayed by both servers' cts-auth. */
@@ -13,7 +14,7 @@ const REQUEST_TIMEOUT_MS = 15_000
 /** Reaches peers through the local cts-auth, which alone holds this server's TLS key. */
 export function createHistoryPeers(ctsAuthSocket: string): HistoryPeers {
   const send = (server: string, request: HistoryPeerRequest) =>
-    callDaemon(ctsAuthSocket, '/v1/past/ask', { server, ...request }, REQUEST_TIMEOUT_MS, {
+    callRoute(ctsAuthSocket, relayHistoryRoute, { server, ...request }, REQUEST_TIMEOUT_MS, {
       maxBytes: MAX_HISTORY_BODY_BYTES,
       schema: peerResponseSchemas.past,
     })

@@ -1,10 +1,6 @@
 import type { IncomingMessage, RequestListener } from 'node:http'
-import {
-  AGENT_LOGIN_PATH,
-  loginRequestSchema,
-  MAX_LOGIN_BYTES,
-} from '../../contracts/protocol/agent-login.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
+import { agentLoginRoute, loginRequestSchema, MAX_LOGIN_BYTES } from '../../contracts/protocol/agent-login.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import { abortResponse, HttpError, type HttpReply, sendReply, toErrorReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
@@ -35,7 +31,7 @@ export class LoginForwarder {
   /** Returns a listener that serves login requests, and passes all others to `next`. */
   serve(next: RequestListener): RequestListener {
     return (incoming, response) => {
-      if (incoming.url !== AGENT_LOGIN_PATH || incoming.method !== 'POST') return next(incoming, response)
+      if (incoming.url !== agentLoginRoute.path || incoming.method !== 'POST') return next(incoming, response)
       this.forward(incoming)
         .catch((error: unknown) => toErrorReply(error, this.log))
         .then((reply) => sendReply(response, reply))
@@ -52,7 +48,7 @@ export class LoginForwarder {
       throw new HttpError(503, 'busy', 'Too many agents are asking for a login.', { 'retry-after': '1' })
     if ((await this.read(readStoreAccess)) !== 'enrolled')
       throw new HttpError(503, 'unavailable', 'This server does not require logins.')
-    const result = await callDaemon(this.ctsAuthSocket, AGENT_LOGIN_PATH, request)
+    const result = await callRoute(this.ctsAuthSocket, agentLoginRoute, request)
     return { status: 200, type: 'application/json', body: JSON.stringify(result) }
   }
 }

@@ -1,9 +1,7 @@
 import type { IncomingMessage } from 'node:http'
-import {
-  TOKEN_ACKNOWLEDGMENT_PATH,
-  type TokenAcknowledgmentRequest,
-} from '../../contracts/protocol/alert-acknowledgment.ts'
+import { alertByTokenRoute } from '../../contracts/alerts/routes.ts'
 import { BASELINE_QUERY_TIMEOUT_MS } from '../../contracts/protocol/baseline-commands.ts'
+import type { RouteInput } from '../../contracts/protocol/route.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
@@ -12,7 +10,7 @@ export const ACKNOWLEDGMENT_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/ackn
 export const ACCEPTANCE_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acceptance`
 const PATH_PATTERN = new RegExp(`^${REST_PATH_PREFIX}alerts/([^/]{1,100})/(acknowledgment|acceptance)$`)
 
-type AlertEdit = Pick<TokenAcknowledgmentRequest, 'id' | 'do'>
+type AlertEdit = Pick<RouteInput<typeof alertByTokenRoute>, 'id' | 'do'>
 
 /** Returns undefined for another resource. Throws HttpError for a wrong method. */
 export function parseAlertEdit(method: string | undefined, path: string): AlertEdit | undefined {
@@ -34,7 +32,7 @@ export async function forwardAcknowledgment(
   edit: AlertEdit,
 ): Promise<HttpReply> {
   return forwardChange(ctsAuthSocket, incoming, {
-    path: TOKEN_ACKNOWLEDGMENT_PATH,
+    route: alertByTokenRoute,
     change: { ...edit, comment: await readComment(incoming) },
     extraTimeMs: edit.do === 'accept' ? BASELINE_QUERY_TIMEOUT_MS : 0,
   })

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import { TOKEN_CHANGE_GATE_PATH } from '../../contracts/change-gate/requests.ts'
+import { changeByTokenRoute } from '../../contracts/change-gate/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
@@ -35,7 +35,7 @@ export async function forwardChangeGateCall(
   if ('silence' in body) requireSilenceScope()
   const change = { do: verb, request: { ...body, name } }
   return forwardChange(ctsAuthSocket, incoming, {
-    path: TOKEN_CHANGE_GATE_PATH,
+    route: changeByTokenRoute,
     change,
     extraTimeMs: HOLD_MS,
   })

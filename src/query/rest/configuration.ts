@@ -5,8 +5,8 @@ import {
   type ApplyRequest,
   CONFIGURATION_TIMEOUT_MS,
   MAX_CONFIGURATION_BYTES,
-  TOKEN_CONFIGURATION_PATH,
 } from '../../settings/framework/configuration.ts'
+import { configurationByTokenRoute } from '../../settings/framework/routes.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
@@ -38,7 +38,7 @@ export async function forwardConfigurationCall(
       ? { schema: url.pathname === CONFIGURATION_SCHEMA_PATH }
       : { request: toRequest(incoming.method!, url, await readChangeText(incoming, MAX_CONFIGURATION_BYTES)) }
   return forwardChange(ctsAuthSocket, incoming, {
-    path: TOKEN_CONFIGURATION_PATH,
+    route: configurationByTokenRoute,
     change,
     extraTimeMs: CONFIGURATION_TIMEOUT_MS,
   })

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
 import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { requireShallowJson } from '../../http/json-depth.ts'
@@ -17,13 +18,13 @@ const FORWARD_TIMEOUT_MS = 15_000
 export async function forwardChange(
   ctsAuthSocket: string,
   incoming: IncomingMessage,
-  { path, change, extraTimeMs = 0 }: { path: string; change: object; extraTimeMs?: number },
+  { route, change, extraTimeMs = 0 }: { route: AdminRoute; change: object; extraTimeMs?: number },
 ): Promise<HttpReply> {
   const caller = { token: readBearerToken(incoming)!, address: getRemoteAddress(incoming.socket) }
   const json = { ...requireShallowJson(change), ...caller }
   try {
     const response = await sendToUnixSocket(ctsAuthSocket, {
-      path,
+      path: route.path,
       json,
       timeouts: { idleMs: FORWARD_TIMEOUT_MS + extraTimeMs },
     })

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { TOKEN_SILENCE_PATH } from '../../contracts/protocol/silences.ts'
+import { silenceByTokenRoute } from '../../contracts/notifier/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
@@ -28,5 +28,5 @@ export async function forwardSilenceChange(
     incoming.method === 'POST'
       ? { do: 'silence', request: body }
       : { do: 'unsilence', request: { ...body, name } }
-  return forwardChange(ctsAuthSocket, incoming, { path: TOKEN_SILENCE_PATH, change })
+  return forwardChange(ctsAuthSocket, incoming, { route: silenceByTokenRoute, change })
 }

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import { changeSetting } from '../../contracts/change-gate/storage.ts'
 import { clusterViewSchema } from '../../contracts/cluster/cluster-view-schema.ts'
+import { clusterViewRoute } from '../../contracts/cluster/routes.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../contracts/protocol/history-stats.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../contracts/queries/specs.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { ApiToken } from '../../settings/api-tokens/schema.ts'
@@ -94,7 +96,7 @@ export class QueryExecutor {
     this.historySocket = paths.historySocket
     this.statistics = openStatsStore(paths)
     this.servers = () =>
-      callDaemon(paths.ctsAuthSocket, '/v1/view', {}, undefined, { schema: clusterViewSchema })
+      callRoute(paths.ctsAuthSocket, clusterViewRoute, {}, undefined, { schema: clusterViewSchema })
   }
 
   /** Rejects with an API error if the query is invalid. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP, type Socket } from 'node:net'
+import { addServersRoute, rotateKeyRoute } from '../../contracts/cluster/routes.ts'
 import type { AuditActor } from '../../contracts/events/audit.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../contracts/protocol/login.ts'
@@ -14,7 +15,7 @@ import { fetchAccountRole } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 
 /** Commands that rotate the cluster key, which ends the console sessions. */
-const KEY_ROTATING_COMMANDS = ['netq config ts add server', 'netq config ts rotate key']
+const KEY_ROTATING_COMMANDS = [addServersRoute.auditName, rotateKeyRoute.auditName]
 
 export interface CallerResolverDeps {
   readonly paths: InstallPaths

@@ -1,13 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import {
-  CLIENT_ADDRESS_HEADER,
-  type LoginAnswerRequest,
-  type LoginRequest,
-  type LoginResponse,
-  type SessionRequest,
-} from '../../contracts/protocol/login.ts'
+import { logInRoute, logOutRoute, lookUpSessionRoute } from '../../contracts/access/routes.ts'
+import { CLIENT_ADDRESS_HEADER, type LoginResponse } from '../../contracts/protocol/login.ts'
 import { isSsoUser } from '../../contracts/protocol/roles.ts'
+import { serveRoute } from '../../http/serve-route.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
 import { PamProcess } from './pam-helper.ts'
@@ -74,34 +70,31 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
     return { ok: true, user, administers, role, session, ...messages }
   }
 
-  server.post<{ Body: Partial<LoginRequest & LoginAnswerRequest> }>(
-    '/v1/log-in',
-    async (request): Promise<LoginResponse> => {
-      const { user, password, conversation, answer } = request.body ?? {}
-      const address = resolveAddress(request.raw)
-      // Without an address, pam_access would apply its rules for local logins.
-      if (address === undefined && CLIENT_ADDRESS_HEADER in request.headers)
-        return { ok: false, why: "the client's address is not valid" }
-      if (typeof conversation === 'string' && typeof answer === 'string') {
-        const attempt = pending.take(conversation, address)
-        if (!attempt) return { ok: false, why: 'the login has timed out: start again' }
-        attempt.helper.send(answer)
-        return advance(attempt)
-      }
-      if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
-        return { ok: false, why: 'the user name or password is missing' }
-      // PAM modules such as RADIUS accept names that no Unix account could have.
-      if (isSsoUser(user)) return { ok: false, why: 'this user logs in with single sign-on' }
-      if (activeLogins >= MAX_CONCURRENT_LOGINS)
-        return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
-      return advance({ user, address, helper: new PamProcess({ login: { user, password, address } }, paths) })
-    },
+  serveRoute(server, logInRoute, async (request): Promise<LoginResponse> => {
+    const { user, password, conversation, answer } = request.input
+    const address = resolveAddress(request.raw)
+    // Without an address, pam_access would apply its rules for local logins.
+    if (address === undefined && CLIENT_ADDRESS_HEADER in request.headers)
+      return { ok: false, why: "the client's address is not valid" }
+    if (typeof conversation === 'string' && typeof answer === 'string') {
+      const attempt = pending.take(conversation, address)
+      if (!attempt) return { ok: false, why: 'the login has timed out: start again' }
+      attempt.helper.send(answer)
+      return advance(attempt)
+    }
+    if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
+      return { ok: false, why: 'the user name or password is missing' }
+    // PAM modules such as RADIUS accept names that no Unix account could have.
+    if (isSsoUser(user)) return { ok: false, why: 'this user logs in with single sign-on' }
+    if (activeLogins >= MAX_CONCURRENT_LOGINS)
+      return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
+    return advance({ user, address, helper: new PamProcess({ login: { user, password, address } }, paths) })
+  })
+  serveRoute(server, lookUpSessionRoute, (request) =>
+    monitor.lookUp(request.input.session, resolveAddress(request.raw)),
   )
-  server.post<{ Body: SessionRequest }>('/v1/log-in/session', (request) =>
-    monitor.lookUp(String(request.body?.session), resolveAddress(request.raw)),
-  )
-  server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (request) => {
-    const session = String(request.body?.session)
+  serveRoute(server, logOutRoute, async (request) => {
+    const session = request.input.session
     const user = sessions.findUser(session, Date.now())
     monitor.end(session)
     if (user !== undefined) {

@@ -1,9 +1,11 @@
 import type { FastifyInstance } from 'fastify'
+import { reportThrottledRoute } from '../../contracts/access/routes.ts'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
 } from '../../contracts/cluster/connection-stats.ts'
 import { ipSchema } from '../../contracts/schemas.ts'
+import { serveRoute } from '../../http/serve-route.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000
@@ -19,8 +21,8 @@ export class ThrottledClients {
 
   /** Adds the route through which netqd and the console report offenders on their ports. */
   registerRoute(api: FastifyInstance): void {
-    api.post<{ Body: { ip?: unknown } }>('/v1/crowded', async ({ body }) => {
-      this.add(body.ip)
+    serveRoute(api, reportThrottledRoute, async ({ input }) => {
+      this.add(input.ip)
       return {}
     })
   }

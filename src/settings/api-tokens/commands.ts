@@ -1,6 +1,7 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { NAME_HELP } from '../framework/cli/value-help.ts'
+import { apiTokenRoutes } from './routes.ts'
 import { TOKEN_SCOPES } from './scopes.ts'
 
 export const apiTokenCommands: AdminCommandSpecs = {
@@ -19,17 +20,17 @@ export const apiTokenCommands: AdminCommandSpecs = {
       'netq config ts add api-token dashboard',
       'netq config ts add api-token pipeline scope check,trace expires 90d',
     ],
-    path: '/v1/tokens/add',
+    route: apiTokenRoutes.add,
     body: ({ name, scopes, span }) => ({ name, scopes, forMs: span && parseDuration(String(span)) }),
   },
   'config ts show api-token': {
     summary: 'List the REST API tokens, with their creator, scope, expiry and last use',
-    path: '/v1/tokens/show',
+    route: apiTokenRoutes.show,
   },
   'config ts del api-token <name>': {
     summary: 'Revoke a REST API token on all servers',
     values: { name: { description: 'token name', completeFrom: 'tokens' } },
-    path: '/v1/tokens/delete',
+    route: apiTokenRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

@@ -12,6 +12,7 @@ import {
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
+import { apiTokenRoutes } from './routes.ts'
 import { DEFAULT_TOKEN_SCOPES, SCOPES_WITH_HISTORY, TOKEN_SCOPES, type TokenScope } from './scopes.ts'
 
 /** The stored metadata of an API token. The token itself is never stored. */
@@ -50,7 +51,7 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
     lastUse: z.exactOptional(z.null()),
   }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: apiTokenRoutes,
   hasToken: true,
   requiredProtocol: (token) => {
     if (token.scopes?.includes('configure')) return PROTOCOL_VERSIONS.configuration

@@ -1,5 +1,6 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
+import { deleteAuditSyslogRoute, setAuditSyslogRoute, showAuditSyslogRoute } from './routes.ts'
 
 const SYSLOG_PROTOCOLS = ['udp', 'tcp', 'tls'] as const
 const SYSLOG_PORTS = { udp: 514, tcp: 514, tls: 6514 }
@@ -18,7 +19,7 @@ export const auditSyslogCommands: AdminCommandSpecs = {
         'netq config ts set audit-syslog 10.0.0.9 protocol tls ca ca.pem server-name logs.example.net',
       ],
       readsFile: true,
-      path: '/v1/audit-syslog/set',
+      route: setAuditSyslogRoute,
       body(args) {
         const { ip, file, name } = args
         const protocol = SYSLOG_PROTOCOLS.find((word) => args[word] === true) ?? (file ? 'tls' : 'tcp')
@@ -28,7 +29,7 @@ export const auditSyslogCommands: AdminCommandSpecs = {
     },
   'config ts show audit-syslog': {
     summary: 'Show where the audit log is forwarded, and whether that works',
-    path: '/v1/audit-syslog/show',
+    route: showAuditSyslogRoute,
   },
-  'config ts del audit-syslog': { summary: 'Stop forwarding the audit log', path: '/v1/audit-syslog/delete' },
+  'config ts del audit-syslog': { summary: 'Stop forwarding the audit log', route: deleteAuditSyslogRoute },
 }

@@ -1,5 +1,6 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { NAME_HELP } from '../framework/cli/value-help.ts'
+import { backupRecipientRoutes } from './routes.ts'
 
 export const backupRecipientCommands: AdminCommandSpecs = {
   'config ts add backup-recipient <name> key <public-key>': {
@@ -11,17 +12,17 @@ export const backupRecipientCommands: AdminCommandSpecs = {
     examples: [
       'netq config ts add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
     ],
-    path: '/v1/recipients/add',
+    route: backupRecipientRoutes.add,
     body: (args) => ({ name: args.name, recipient: args['public-key'] }),
   },
   'config ts show backup-recipient': {
     summary: 'List the public keys to which backups are encrypted',
-    path: '/v1/recipients/show',
+    route: backupRecipientRoutes.show,
   },
   'config ts del backup-recipient <name>': {
     summary: 'Stop encrypting new backups to this public key',
     values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
-    path: '/v1/recipients/delete',
+    route: backupRecipientRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

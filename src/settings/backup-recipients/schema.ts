@@ -11,6 +11,7 @@ import {
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
+import { backupRecipientRoutes } from './routes.ts'
 
 /** A public key to which the servers encrypt their backups. Without any, backups are not encrypted. */
 interface BackupRecipient extends NamedSettingRecord {
@@ -25,7 +26,7 @@ export const backupRecipientSetting: NamedSettingDefinition<BackupRecipient> = {
   peer: { add: 'add-backup-recipient', delete: 'del-backup-recipient', property: 'recipient' },
   schema: namedRecordSchema.extend({ recipient: z.string().refine(isAgeRecipient) }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: backupRecipientRoutes,
   // An older server would keep writing plaintext.
   requiredProtocol: () => PROTOCOL_VERSIONS.accessControl,
   codes: {

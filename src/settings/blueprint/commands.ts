@@ -1,5 +1,6 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readUpload } from '../../cli/core/user-files.ts'
+import { addBlueprintRoute, deleteBlueprintRoute, showBlueprintRoute } from './routes.ts'
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
 
 export const blueprintCommands: AdminCommandSpecs = {
@@ -8,10 +9,10 @@ export const blueprintCommands: AdminCommandSpecs = {
     values: { file: 'path of the topology file; DOT edges look like "leaf01":"swp51" -- "spine01":"swp1"' },
     examples: ['netq config ts add blueprint topology.dot'],
     readsFile: true,
-    path: '/v1/blueprint/add',
+    route: addBlueprintRoute,
     body: ({ file }) =>
       readUpload(String(file), MAX_BLUEPRINT_UPLOAD_BYTES, 'Remove everything but the links from the file.'),
   },
-  'config ts show blueprint': { summary: 'Show the expected cabling', path: '/v1/blueprint/show' },
-  'config ts del blueprint': { summary: 'Delete the expected cabling', path: '/v1/blueprint/delete' },
+  'config ts show blueprint': { summary: 'Show the expected cabling', route: showBlueprintRoute },
+  'config ts del blueprint': { summary: 'Delete the expected cabling', route: deleteBlueprintRoute },
 }

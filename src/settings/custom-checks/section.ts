@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../../config/yaml-validation.ts'
-import type { JsonFlagRequest } from '../../contracts/protocol/local-api.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import { serveRoute } from '../../http/serve-route.ts'
 import type { Logger } from '../../platform/log.ts'
 import {
   type MasterForwardDeps,
@@ -13,6 +13,7 @@ import { formatCustomChecksField, readCustomChecks } from '../../store/settings/
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { editSection } from '../framework/server/edit-loop.ts'
+import { showCustomChecksRoute } from './routes.ts'
 import type { CustomCheck, CustomCheckCoverage } from './schema.ts'
 
 /** Registers the route of `netq config ts show checks`. */
@@ -21,7 +22,7 @@ export function registerCustomCheckRoute(
   deps: MasterForwardDeps,
   publisher: CustomCheckPublisher,
 ): void {
-  server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
+  serveRoute(server, showCustomChecksRoute, async (request, reply) => {
     const checks = await readCustomChecks(await openLocalStore(deps))
     const { mistakes, warnings } = publisher
     const matches = await publisher.readCoverage(checks)

@@ -5,10 +5,22 @@ import { readKeyFile, STDIN_PATH } from '../../cli/core/key-files.ts'
 import { readUserFile } from '../../cli/core/user-files.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { APPLY_PATH } from '../framework/configuration.ts'
+import { applyConfigurationRoute } from '../framework/routes.ts'
 import type { DeviceList } from './cli/device-list.ts'
 import { DRIVER_NAMES, DRIVERS, TRANSPORTS } from './drivers.ts'
 import { LOGIN_TYPES, type LoginType, type LoginValues } from './login-types.ts'
+import {
+  acceptDeviceRoute,
+  acceptJumpHostRoute,
+  addCredentialRoute,
+  addDeviceRoute,
+  deleteCredentialRoute,
+  deleteDeviceRoute,
+  importDevicesRoute,
+  recordDeviceRoute,
+  showCredentialsRoute,
+  testProfileRoute,
+} from './routes.ts'
 
 const CREDENTIAL_HELP = {
   description: 'name of a credential, as listed by netq show credentials',
@@ -67,7 +79,7 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
       examples: [`netq add credential campus ${type} ${login.example}`.trim()],
       ...(files.length > 0 && { readsFile: true as const }),
       readInput: readSecrets,
-      path: '/v1/credentials/add',
+      route: addCredentialRoute,
       body: (args) => ({
         name: args.name,
         type,
@@ -86,7 +98,7 @@ const importDevices = (parse: (text: string, args: QueryArguments) => Promise<De
   readInput: async (args: QueryArguments) => ({
     list: JSON.stringify(await parse(readUserFile(String(args.file)), args)),
   }),
-  path: '/v1/devices/import',
+  route: importDevicesRoute,
   body(args: QueryArguments) {
     const list = JSON.parse(String(args.list ?? '{}')) as Partial<DeviceList>
     // The audit log records the number of devices, and hides the list.
@@ -114,13 +126,13 @@ export const deviceCommands: AdminCommandSpecs = {
   'del credential <credential-name>': {
     summary: 'Delete a credential that no device uses',
     values: { 'credential-name': CREDENTIAL_HELP },
-    path: '/v1/credentials/delete',
+    route: deleteCredentialRoute,
     body: (args) => ({ name: args['credential-name'] }),
   },
   'show credentials': {
     summary: 'Show the credentials and the devices that use them, without their secrets',
     mutates: false,
-    path: '/v1/credentials/show',
+    route: showCredentialsRoute,
   },
   'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [jump <jump-address>] [jump-credential <jump-credential-name>] [force]':
     {
@@ -141,7 +153,7 @@ export const deviceCommands: AdminCommandSpecs = {
         'netq add device 10.0.0.21 credential campus',
         'netq add device 10.0.0.31 credential fabric driver eos',
       ],
-      path: '/v1/devices/add',
+      route: addDeviceRoute,
       body: (args) => ({
         address: args.address,
         credential: args['credential-name'],
@@ -186,19 +198,19 @@ export const deviceCommands: AdminCommandSpecs = {
   'accept device <device-name>': {
     summary: 'Trust the address that an API token gave a device, so that the device is not held',
     values: { 'device-name': DEVICE_HELP },
-    path: '/v1/devices/accept',
+    route: acceptDeviceRoute,
     body: (args) => ({ name: args['device-name'] }),
   },
   'accept device <device-name> <device-fingerprint>': {
     summary: "Trust a device's new certificate or SSH host key, in place of the pinned one",
     values: { 'device-name': DEVICE_HELP, 'device-fingerprint': FINGERPRINT_HELP },
-    path: '/v1/devices/accept',
+    route: acceptDeviceRoute,
     body: (args) => ({ name: args['device-name'], fingerprint: args['device-fingerprint'] }),
   },
   'accept jump-host <jump-address> <device-fingerprint>': {
     summary: "Trust a jump host's new SSH host key, for all devices behind it",
     values: { 'jump-address': JUMP_HELP, 'device-fingerprint': 'SHA-256 fingerprint of the host key' },
-    path: '/v1/devices/accept-jump-host',
+    route: acceptJumpHostRoute,
     body: (args) => ({ name: args['jump-address'], fingerprint: args['device-fingerprint'] }),
   },
   'test profile [file <file>] device <device-name>': {
@@ -209,7 +221,7 @@ export const deviceCommands: AdminCommandSpecs = {
       profiles: JSON.stringify(await (await import('./cli/profile-trial.ts')).readProfileFile(file)),
     }),
     timeoutMs: RECORD_TIMEOUT_MS,
-    path: '/v1/devices/test-profile',
+    route: testProfileRoute,
     body: (args) => ({
       name: args['device-name'],
       file: args.file,
@@ -219,20 +231,20 @@ export const deviceCommands: AdminCommandSpecs = {
   'del profile <name>': {
     summary: 'Delete a hardware profile that `netq apply` has added',
     values: { name: 'name, as listed by netq export' },
-    path: APPLY_PATH,
+    route: applyConfigurationRoute,
     body: ({ name }) => ({ do: 'delete', what: 'profiles', name }),
   },
   'record device <device-name>': {
     summary: "Print the output of a device's show commands as JSON, with secrets masked, for a bug report",
     values: { 'device-name': DEVICE_HELP },
     timeoutMs: RECORD_TIMEOUT_MS,
-    path: '/v1/devices/record',
+    route: recordDeviceRoute,
     body: (args) => ({ name: args['device-name'] }),
   },
   'del device <device-name>': {
     summary: 'Stop polling a device, and remove it from the current state. Its history is kept',
     values: { 'device-name': DEVICE_HELP },
-    path: '/v1/devices/delete',
+    route: deleteDeviceRoute,
     body: (args) => ({ name: args['device-name'] }),
   },
 }

@@ -1,4 +1,10 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import {
+  acceptAgentRoute,
+  addEnrollmentTokenRoute,
+  deleteEnrollmentTokenRoute,
+  revokeAgentRoute,
+} from './routes.ts'
 
 /** The commands for enrollment tokens and approvals. Those for the mode derive from schema.ts. */
 export const enrollmentCommands: AdminCommandSpecs = {
@@ -7,14 +13,14 @@ export const enrollmentCommands: AdminCommandSpecs = {
     summary: 'Create an enrollment token for new hosts. The token is shown only once',
     values: { name: 'token name: 1 to 64 letters, digits, dots, dashes or underscores' },
     examples: ['netq config ts add enrollment-token rack7'],
-    path: '/v1/enrolment/tokens/add',
+    route: addEnrollmentTokenRoute,
     body: ({ name }) => ({ name }),
   },
   'config ts del enrollment-token <name>': {
     aliases: { 'enrolment-token': 'enrollment-token' },
     summary: 'Delete an enrollment token. Hosts that enrolled with it stay enrolled',
     values: { name: { description: 'token name', completeFrom: 'enrolmentTokens' } },
-    path: '/v1/enrolment/tokens/delete',
+    route: deleteEnrollmentTokenRoute,
     body: ({ name }) => ({ name }),
   },
   'config ts accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
@@ -24,14 +30,14 @@ export const enrollmentCommands: AdminCommandSpecs = {
       'agent-fingerprint': 'agent fingerprint; to display it, run on the node: netq config show server',
     },
     examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
-    path: '/v1/enrolment/accept',
+    route: acceptAgentRoute,
     body: (args) => ({ hostname: args.host, fingerprint: args['agent-fingerprint'] }),
   },
   'config ts revoke agent <host>': {
     summary: "Lock out a host's agent, even while it reports, until you accept an agent for the name",
     values: { host: { description: 'hostname', completeFrom: 'hosts' } },
     examples: ['netq config ts revoke agent leaf07'],
-    path: '/v1/enrolment/revoke',
+    route: revokeAgentRoute,
     body: (args) => ({ hostname: args.host }),
   },
 }

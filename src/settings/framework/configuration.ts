@@ -4,9 +4,6 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import type { HeldDevice } from '../devices/held-device.ts'
 
-export const EXPORT_PATH = '/v1/configuration/show'
-export const APPLY_PATH = '/v1/configuration/apply'
-export const TOKEN_CONFIGURATION_PATH = '/v1/configuration/by-token'
 export const MAX_CONFIGURATION_BYTES = 8_000_000
 /** Long enough to plan the largest file. */
 export const CONFIGURATION_TIMEOUT_MS = 45_000

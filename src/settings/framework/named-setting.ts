@@ -2,6 +2,7 @@ import { z } from 'zod'
 import type { CommandResult } from '../../contracts/messages/command-results.ts'
 import type { ErrorValue } from '../../contracts/messages/errors.ts'
 import { safeTextSchema } from '../../contracts/schemas.ts'
+import type { RecordRoutes } from './routes.ts'
 
 export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
 
@@ -31,7 +32,7 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   readonly noun: string
   /** The command that lists the records, if it is not `netq config ts show <noun>`. */
   readonly showCommand?: string
-  /** Names the Redis hash `c:<key>`, the routes `/v1/<key>/add|show|delete` and the list in JSON output. */
+  /** Names the Redis hash `c:<key>` and the list in JSON output. */
   readonly key: string
   /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
@@ -65,8 +66,7 @@ export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> 
  */
 export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord>
   extends SettingStorage<T> {
-  /** Who may list the records. Only administrators may change them. */
-  readonly readAccess: 'everyone' | 'administrators'
+  readonly routes: RecordRoutes
   /** Returns the protocol version that the servers need in order to honor a record. */
   requiredProtocol?(record: T): number
   /** Returns the record's hostname patterns, which may be label selectors. */

@@ -1,5 +1,6 @@
 import type { CommandResult } from '../../contracts/messages/command-results.ts'
 import type { ErrorValue } from '../../contracts/messages/errors.ts'
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
 
 /** The JSON body that stands for a value. */
 type ValueBody = Readonly<Record<string, string | boolean>>
@@ -59,6 +60,7 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
 export interface ScalarSetting<V extends string = string, Name extends string = string>
   extends Omit<ScalarSettingDeclaration<V, Name>, 'wire'> {
   readonly wire: WireNames<V>
+  readonly routes: { readonly set: AdminRoute; readonly show: AdminRoute }
 }
 
 /** Completes a declaration with the wire names that it leaves out. */
@@ -79,7 +81,14 @@ export function defineScalarSetting<const V extends string, const Name extends s
     field: name,
     ...declaration.wire,
   }
-  return { ...declaration, wire }
+  const set: AdminRoute = {
+    path: wire.setPath,
+    role: 'administrator',
+    auditName: nameSetCommand(declaration),
+    selectAuditName: (body) =>
+      nameSetCommand(declaration, decodeScalarValue(declaration.values, toRequest, body)),
+  }
+  return { ...declaration, wire, routes: { set, show: { path: wire.showPath, role: 'anyone' } } }
 }
 
 /** Returns the value that a request body stands for, or undefined if the body is invalid. */
@@ -93,7 +102,10 @@ export function decodeScalarValue<V extends string>(
 }
 
 /** Returns the command that sets `value`, or without one, a name for all the commands that set a value. */
-export function nameSetCommand({ name, commands, values }: ScalarSetting, value?: string): string {
+function nameSetCommand<V extends string>(
+  { name, commands, values }: ScalarSettingDeclaration<V, string>,
+  value?: V,
+): string {
   if ('set' in commands) return `netq config ts set ${name}`
   const verbs = (value === undefined ? values : [value]).map((item) => commands.byValue[item]!.verb)
   return `netq config ts ${verbs.join('|')} ${commands.noun}`

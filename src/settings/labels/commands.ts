@@ -3,6 +3,7 @@ import { readUserFile } from '../../cli/core/user-files.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
 import { parseLabel } from '../../text/net/labels.ts'
 import { parseInventoryLabels } from './ansible-inventory.ts'
+import { addLabelsRoute, deleteImportedLabelsRoute, deleteLabelsRoute, importLabelsRoute } from './routes.ts'
 
 const splitList = (words: unknown) => String(words).split(/[ ,]/)
 
@@ -15,14 +16,14 @@ export const labelCommands: AdminCommandSpecs = {
       'netq config ts add label leaf01,leaf02 role=leaf rack=r1',
       'netq config ts add label role=spine site=ams',
     ],
-    path: '/v1/labels/add',
+    route: addLabelsRoute,
     body: ({ hostnames, label }) => ({ hostnames, labels: requireDistinctKeys(splitList(label)) }),
   },
   'config ts del label <hostnames> <label-key>...': {
     summary: 'Delete labels that were set with add label',
     values: { 'label-key': 'key of the label: rack' },
     examples: ['netq config ts del label leaf01 rack'],
-    path: '/v1/labels/delete',
+    route: deleteLabelsRoute,
     body: (args) => ({ hostnames: args.hostnames, keys: splitList(String(args['label-key']).toLowerCase()) }),
   },
   'config ts import labels <file> [map <mapping>...]': {
@@ -38,7 +39,7 @@ export const labelCommands: AdminCommandSpecs = {
       'netq config ts import labels inventory.json map pod=custom_fields.pod',
     ],
     readsFile: true,
-    path: '/v1/labels/import',
+    route: importLabelsRoute,
     // The inventory holds secrets, so only the labels leave this process.
     body({ file, mapping }) {
       const mappings = mapping === undefined ? [] : String(mapping).split(' ')
@@ -54,7 +55,7 @@ export const labelCommands: AdminCommandSpecs = {
   },
   'config ts del imported-labels': {
     summary: 'Delete all labels that were imported from an inventory',
-    path: '/v1/labels/delete-imported',
+    route: deleteImportedLabelsRoute,
   },
 }
 

@@ -1,4 +1,5 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { setLimitRoute, showLimitsRoute } from './routes.ts'
 import { historyTableNames, LIMITS_HELP_TEXT, limitNames, MAX_LIMIT_VALUE, toLimitCliName } from './schema.ts'
 
 const LIMIT_CHOICES = limitNames.map(toLimitCliName).join('|')
@@ -11,7 +12,7 @@ export const limitCommands: AdminCommandSpecs = {
     summary: 'Set a per-host or cluster-wide limit. Agents spool the updates that exceed it',
     values: { [LIMIT_RANGE]: LIMITS_HELP_TEXT },
     examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit history-days 7 route'],
-    path: '/v1/limits/set',
+    route: setLimitRoute,
     body: (args) => ({
       name: limitNames.find((name) => args[toLimitCliName(name)]),
       amount: args[LIMIT_RANGE] && Number(args[LIMIT_RANGE]),
@@ -21,12 +22,12 @@ export const limitCommands: AdminCommandSpecs = {
   [`config ts add retention (all|${TABLE_CHOICES}) <retention>`]: {
     summary: 'Set history retention by age or size (the history-days and history-gigabytes limits)',
     examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
-    path: '/v1/limits/set',
+    route: setLimitRoute,
     body: (args) => ({
       name: String(args.retention).endsWith('d') ? 'past-days' : 'past-gigabytes',
       amount: Number.parseInt(String(args.retention), 10),
       table: historyTableNames.find((name) => args[name]),
     }),
   },
-  'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', path: '/v1/limits/show' },
+  'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', route: showLimitsRoute },
 }

@@ -2,10 +2,17 @@ import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
 import { FILTER_RULE_KEYS, SEVERITIES } from '../../contracts/events/notifications.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
+import {
+  explainRoutingRoute,
+  notifierServiceRoute,
+  showNotifierRoute,
+  testNotifierRoute,
+} from '../../contracts/notifier/routes.ts'
 import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
 import { parseDuration, parseEndTime } from '../../text/parse/time.ts'
+import { editNotifierRoute } from './routes.ts'
 
 const ADD = 'config ts add notifier'
 const SEVERITY = '[severity <severity>]'
@@ -42,7 +49,7 @@ const findChoice = <Word extends string>(args: QueryArguments, words: readonly W
   words.find((word) => args[word] === true)
 
 /** The request of a command that edits the notifier settings on all servers. */
-const edit = (body: (args: QueryArguments) => NotifierConfigEdit) => ({ path: '/v1/notifier/edit', body })
+const edit = (body: (args: QueryArguments) => NotifierConfigEdit) => ({ route: editNotifierRoute, body })
 
 type IntegrationType = 'slack' | 'pagerduty' | 'webhook' | 'email' | 'alertmanager'
 
@@ -209,12 +216,12 @@ export const notifierCommands: AdminCommandSpecs = {
   },
   'config ts show notifier': {
     summary: 'Show the integrations and their delivery status, the filters and the silences',
-    path: '/v1/notifier/show',
+    route: showNotifierRoute,
   },
   'config ts notifier test <integration>': {
     summary: 'Send a test notification to an integration',
     values: { integration: { description: EXISTING_NAME_HELP, completeFrom: 'integrations' } },
-    path: '/v1/notifier/test',
+    route: testNotifierRoute,
     body: ({ integration }) => ({ integration }),
   },
   [`config ts notifier explain [hostname <host>] [type <type>] ${SEVERITY} [message <message>]`]: {
@@ -226,12 +233,12 @@ export const notifierCommands: AdminCommandSpecs = {
       message: 'message text, in quotes',
     },
     mutates: false,
-    path: '/v1/notifier/explain',
+    route: explainRoutingRoute,
     body: ({ host, type, severity, message }) => ({ event: { hostname: host, type, severity, message } }),
   },
   'config ts (start|stop|status|restart) notifier': {
     summary: 'Start, stop or restart the notifier on this server, or show its status',
-    path: '/v1/notifier/service',
+    route: notifierServiceRoute,
     body: (args) => ({ do: findChoice(args, ['start', 'stop', 'status', 'restart']) }),
   },
 }

@@ -1,6 +1,7 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import type { CommandIo } from '../../cli/core/io.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { siteRoutes } from './routes.ts'
 
 const NAME_HELP = 'up to 32 letters, digits, dots, dashes or underscores'
 const KNOWN_NAME_HELP = { description: 'site name', completeFrom: 'sites' } as const
@@ -33,31 +34,31 @@ export const siteCommands: AdminCommandSpecs = {
     summary: 'Add another cluster for queries with --site. Its API token is read from standard input',
     values: { name: NAME_HELP, ...ACCESS_HELP },
     examples: ['netq config ts add site paris server 10.2.0.5,10.2.0.6,10.2.0.7'],
-    path: '/v1/sites/add',
+    route: siteRoutes.add,
     ...withToken,
   },
   'config ts add site <name> local': {
     summary: 'Name this cluster in the results of queries with --site (default: local)',
     values: { name: NAME_HELP },
     examples: ['netq config ts add site london local'],
-    path: '/v1/sites/add',
+    route: siteRoutes.add,
     body: ({ name }) => ({ name, local: true }),
   },
   'config ts set site <name> [server <site-servers>] [fingerprint <fingerprints>]': {
     summary: "Replace a site's API token, which is read from standard input, and optionally its servers",
     values: { name: KNOWN_NAME_HELP, ...ACCESS_HELP },
     examples: ['netq config ts set site paris server 10.2.0.5,10.2.0.6,10.2.0.8'],
-    path: '/v1/sites/set',
+    route: siteRoutes.set,
     ...withToken,
   },
   'config ts show site': {
     summary: 'List the sites, with their servers and pinned fingerprints',
-    path: '/v1/sites/show',
+    route: siteRoutes.show,
   },
   'config ts del site <name>': {
     summary: 'Delete a site and its stored token. The cluster itself is not affected',
     values: { name: KNOWN_NAME_HELP },
-    path: '/v1/sites/delete',
+    route: siteRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

@@ -8,6 +8,7 @@ import {
   type NamedSettingView,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
+import { siteRoutes } from './routes.ts'
 import { LOCAL_SITE } from './site-query.ts'
 
 export interface SiteServer {
@@ -43,7 +44,7 @@ export const siteSetting: NamedSettingView<Site> = {
   peer: { add: 'add-site', replace: 'replace-site', delete: 'del-site', property: 'site' },
   schema: namedRecordSchema.extend({ access: z.exactOptional(accessSchema) }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: siteRoutes,
   codes: { taken: 'site-taken', full: 'many-sites', unknown: 'no-site', deleted: 'site-deleted' },
   compare: (a, b) => Number(!!a.access) - Number(!!b.access) || naturalCompare(a.name, b.name),
   toJson: ({ name, access, created, by }) => ({

@@ -1,5 +1,6 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { parseTime } from '../../text/parse/time.ts'
+import { snapshotRoutes } from './routes.ts'
 
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
 
@@ -9,7 +10,7 @@ export const snapshotCommands: AdminCommandSpecs = {
     summary: 'Save a named snapshot of the current or an earlier time, for use in any time argument',
     values: { name: SNAPSHOT_HELP },
     examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
-    path: '/v1/moments/add',
+    route: snapshotRoutes.add,
     body: ({ name, time }) => ({ name, time: time && parseTime(String(time), Date.now()) }),
   },
   // History already holds the state, so a snapshot only records the time.
@@ -17,19 +18,19 @@ export const snapshotCommands: AdminCommandSpecs = {
     summary: 'Save a snapshot as a baseline for later comparison: netq check all against <name>',
     values: { name: SNAPSHOT_HELP },
     examples: ['netq check all save before-upgrade'],
-    path: '/v1/moments/add',
+    route: snapshotRoutes.add,
     body: ({ name }) => ({ name }),
   },
   'config ts show snapshot': {
     aliases: { moment: 'snapshot' },
     summary: 'List the snapshots, oldest first',
-    path: '/v1/moments/show',
+    route: snapshotRoutes.show,
   },
   'config ts del snapshot <name>': {
     aliases: { moment: 'snapshot' },
     summary: 'Delete a snapshot. History is not affected',
     values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
-    path: '/v1/moments/delete',
+    route: snapshotRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

@@ -8,6 +8,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
+import { snapshotRoutes } from './routes.ts'
 
 /** A point in time that an operator has named. */
 export interface NamedSnapshot extends NamedSettingRecord {
@@ -22,7 +23,7 @@ export const snapshotSetting: NamedSettingDefinition<NamedSnapshot> = {
   peer: { add: 'add-moment', delete: 'del-moment', property: 'moment' },
   schema: namedRecordSchema.extend({ time: z.int() }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: snapshotRoutes,
   codes: { taken: 'moment-taken', full: 'many-moments', unknown: 'no-moment', deleted: 'moment-deleted' },
   parseRequest(base, { time = base.created }: { time?: unknown }) {
     if (!isSnapshotName(base.name)) throw new ApiError(apiErrors.create('bad-moment-name'))

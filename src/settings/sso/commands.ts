@@ -1,6 +1,7 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
 import { parseDuration } from '../../text/parse/time.ts'
+import { deleteSsoRoute, setSsoRoute, showSsoRoute } from './routes.ts'
 
 const AUTH_METHODS = ['basic', 'post', 'none'] as const
 const GROUPS = '[administrators <admin-groups>] [operators <operator-groups>] [readers <reader-groups>]'
@@ -45,7 +46,7 @@ export const ssoCommands: AdminCommandSpecs = {
       const [secret] = await io.readSecrets(['Client secret (empty to keep the current one): '])
       return secret ? { secret } : {}
     },
-    path: '/v1/sso/set',
+    route: setSsoRoute,
     body: (args) => ({
       issuer: args.issuer,
       clientId: args['client-id'],
@@ -65,7 +66,7 @@ export const ssoCommands: AdminCommandSpecs = {
   },
   'config ts show sso': {
     summary: 'Show the single sign-on setting, and the redirect URIs to register at the provider',
-    path: '/v1/sso/show',
+    route: showSsoRoute,
   },
-  'config ts del sso': { summary: 'Turn single sign-on off, and end its sessions', path: '/v1/sso/delete' },
+  'config ts del sso': { summary: 'Turn single sign-on off, and end its sessions', route: deleteSsoRoute },
 }

@@ -2,6 +2,7 @@ import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { toWireCheckName } from '../../contracts/queries/check-specs.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
+import { suppressionRoutes } from './routes.ts'
 
 export const suppressionCommands: AdminCommandSpecs = {
   'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
@@ -16,7 +17,7 @@ export const suppressionCommands: AdminCommandSpecs = {
         'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
         "netq config ts add suppression spare-links check interfaces about 'swp3*'",
       ],
-      path: '/v1/suppressions/add',
+      route: suppressionRoutes.add,
       body({ name, check, tests, hostname, text, span }) {
         const forMs = parseDuration(String(span))
         return { name, check: toWireCheckName(check), tests, hostname, about: text, forMs }
@@ -24,12 +25,12 @@ export const suppressionCommands: AdminCommandSpecs = {
     },
   'config ts show suppression': {
     summary: 'List the suppressions, with their expiry and creator',
-    path: '/v1/suppressions/show',
+    route: suppressionRoutes.show,
   },
   'config ts del suppression <name>': {
     summary: 'Delete a suppression, so that its failures are reported again',
     values: { name: { description: 'suppression name', completeFrom: 'suppressions' } },
-    path: '/v1/suppressions/delete',
+    route: suppressionRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

@@ -13,6 +13,7 @@ import {
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
+import { suppressionRoutes } from './routes.ts'
 
 /** A rule that makes a check ignore matching failures. */
 export interface CheckSuppression extends NamedSettingRecord {
@@ -77,7 +78,7 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
     until: z.exactOptional(z.int()),
   }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: suppressionRoutes,
   listHostPatterns: ({ hostname }) => (hostname === undefined ? [] : [hostname]),
   codes: {
     taken: 'suppression-taken',

@@ -3,6 +3,7 @@ import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'
+import { addThresholdRoute, deleteThresholdRoute } from './routes.ts'
 
 const OPTIONS = [
   '[scope <scope>]',
@@ -69,20 +70,20 @@ export const thresholdCommands: AdminCommandSpecs = {
       "netq add tca event_id TCA_TX_UTILIZATION_UPPER scope 'spine*,swp*' severity error threshold 80 channel noc",
       'netq add tca event_id TCA_DOM_RX_POWER_WARNING_LOWER threshold_type vendor_set',
     ],
-    path: '/v1/thresholds/add',
+    route: addThresholdRoute,
     body: (args) => ({ eventId: args['event-id'], name: args.name, ...toRequestOptions(args) }),
   },
   [`add tca tca_id <tca-id> ${OPTIONS}`]: {
     summary: 'Change, deactivate or suppress a threshold rule',
     values: { 'tca-id': RULE_HELP, ...OPTION_HELP },
     examples: ['netq add tca tca_id TCA_CPU_UTILIZATION_UPPER_1 suppress_until 3600'],
-    path: '/v1/thresholds/add',
+    route: addThresholdRoute,
     body: (args) => ({ tcaId: args['tca-id'], ...toRequestOptions(args) }),
   },
   'del tca tca_id <tca-id>': {
     summary: 'Delete a threshold rule, or undo the changes to a default rule',
     values: { 'tca-id': RULE_HELP },
-    path: '/v1/thresholds/delete',
+    route: deleteThresholdRoute,
     body: (args) => ({ name: args['tca-id'] }),
   },
 }

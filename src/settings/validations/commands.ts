@@ -2,6 +2,7 @@ import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { toWireCheckName } from '../../contracts/queries/check-specs.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
+import { validationRoutes } from './routes.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** The commands that schedule checks and traces. */
@@ -14,7 +15,7 @@ export const validationCommands: AdminCommandSpecs = {
         'netq config ts add validation peering type bgp every 5m',
         'netq config ts add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
       ],
-      path: '/v1/validations/add',
+      route: validationRoutes.add,
       body({ name, check, span, include, exclude, tests, hostnames }) {
         const args = { include, exclude, tests, hostnames }
         return { name, check: toWireCheckName(check), every: parseDuration(String(span)), args }
@@ -22,12 +23,12 @@ export const validationCommands: AdminCommandSpecs = {
     },
   'config ts show validation': {
     summary: 'List the scheduled validations, with their interval and creator',
-    path: '/v1/validations/show',
+    route: validationRoutes.show,
   },
   'config ts del validation <name>': {
     summary: 'Delete a scheduled validation',
     values: { name: { description: 'validation name', completeFrom: 'validations' } },
-    path: '/v1/validations/delete',
+    route: validationRoutes.delete,
     body: ({ name }) => ({ name }),
   },
   // NetQ alerts only with `alert-on-failure`. Here every validation that an operator adds does.
@@ -35,7 +36,7 @@ export const validationCommands: AdminCommandSpecs = {
     summary: 'Run a trace on a schedule, as a validation, and send a notification when packets are dropped',
     values: { name: NAME_HELP },
     examples: ['netq add trace name web 172.16.10.103 from server01 bidir interval 5m'],
-    path: '/v1/validations/add',
+    route: validationRoutes.add,
     body(typed) {
       const args = Object.fromEntries(TRACE_ARGUMENT_NAMES.map((name) => [name, typed[name]]))
       return { name: typed.name, check: TRACE_CHECK, every: parseDuration(String(typed.span)), args }
@@ -44,7 +45,7 @@ export const validationCommands: AdminCommandSpecs = {
   'del trace <name>': {
     summary: 'Delete a scheduled trace',
     values: { name: { description: 'trace name', completeFrom: 'validations' } },
-    path: '/v1/validations/delete',
+    route: validationRoutes.delete,
     body: ({ name }) => ({ name }),
   },
 }

@@ -10,6 +10,7 @@ import {
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
+import { validationRoutes } from './routes.ts'
 import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** A check that the master runs on a schedule. */
@@ -132,7 +133,7 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     args: z.record(z.string().max(40), argumentSchema),
   }),
   maxRecords: 100,
-  readAccess: 'everyone',
+  routes: validationRoutes,
   listHostPatterns: ({ args }) => (typeof args.hostnames === 'string' ? args.hostnames.split(',') : []),
   codes: {
     taken: 'validation-taken',

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../../src/contracts/protocol/alert-acknowledgment.ts'
+import { alertByTokenRoute } from '../../../src/contracts/alerts/routes.ts'
 import { requiresHistory } from '../../../src/contracts/queries/specs.ts'
 import { callDaemon } from '../../../src/http/client/rpc-client.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
@@ -338,7 +338,7 @@ it('an alert is acknowledged on any server, from the CLI or with a token that ha
   await waitForOutput(/ bot .* succeeded +netq unack alert id=7/, 'show', 'audit')
   // cts-auth checks the token itself, whatever netqd claims.
   const forged = { token: reader, address: '127.0.0.1', do: 'ack', id: '7' }
-  await expect(callDaemon(replica.paths.ctsAuthSocket, TOKEN_ACKNOWLEDGMENT_PATH, forged)).rejects.toThrow(
+  await expect(callDaemon(replica.paths.ctsAuthSocket, alertByTokenRoute.path, forged)).rejects.toThrow(
     'with the scope acknowledge',
   )
 })

@@ -2,7 +2,8 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { JOIN_SCRIPT, JOIN_TOKEN_PATH } from '../../../src/contracts/protocol/server-join.ts'
+import { joinTokenRoute } from '../../../src/contracts/cluster/routes.ts'
+import { JOIN_SCRIPT } from '../../../src/contracts/protocol/server-join.ts'
 import { callDaemon } from '../../../src/http/client/rpc-client.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
@@ -35,7 +36,7 @@ async function issueToken(line: string): Promise<string> {
 const present = (token: string, fields: object = {}) =>
   callDaemon(
     cluster.getServer('ts01').paths.ctsAdminSocket,
-    JOIN_TOKEN_PATH,
+    joinTokenRoute.path,
     { token, hostname: 'ts03', agent: '-', ...fields },
     30_000,
   )

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { writeNewAgentSecret } from '../../../src/config/agent-secret-file.ts'
 import { derivePollerPassword, readSecrets } from '../../../src/config/secrets.ts'
-import { AGENT_LOGIN_PATH, deriveAgentLogin } from '../../../src/contracts/protocol/agent-login.ts'
+import { agentLoginRoute, deriveAgentLogin } from '../../../src/contracts/protocol/agent-login.ts'
 import { deriveReadCredential } from '../../../src/contracts/protocol/read-access.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
@@ -81,7 +81,7 @@ async function askForLogin(host: string, id: string, secret: string, withToken =
   const body = JSON.stringify({ hello: [...hello, deriveAgentLogin(secret).verifiers] })
   let refusal = ''
   await until('a server decides', async () => {
-    const response = await fetchRest(members[1]!.address, AGENT_LOGIN_PATH, { method: 'POST', body })
+    const response = await fetchRest(members[1]!.address, agentLoginRoute.path, { method: 'POST', body })
     if (response.status !== 200) throw new Error(response.body)
     refusal = JSON.parse(response.body).refusal ?? 'granted'
     return true

@@ -4,8 +4,8 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { postToDaemon } from '../../../src/cli/core/http-client.ts'
-import { AUDIT_LOG_NAME_BY_ROUTE, INTERNAL_SERVICE_ROUTES } from '../../../src/server/auth/authorize.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
+import { listPrivilegedRoutes } from '../../support/access-table.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -131,9 +131,7 @@ it('rejects every change from a read-only user, on every route', async () => {
   ).toMatchObject([{ step: { code: 'may-only-look' } }, { result: { outcome: 'failed' } }])
 
   const [{ value: session } = { value: '' }] = await page.context().cookies()
-  const changes = Object.keys(AUDIT_LOG_NAME_BY_ROUTE).filter(
-    (path) => !INTERNAL_SERVICE_ROUTES.includes(path),
-  )
+  const changes = listPrivilegedRoutes().map(({ path }) => path)
   expect(changes.length).toBeGreaterThan(15)
   for (const path of changes) {
     for (const [shown, code] of [

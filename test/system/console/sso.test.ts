@@ -10,13 +10,9 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vit
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { postToDaemon } from '../../../src/cli/core/http-client.ts'
 import { CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
-import {
-  AUDIT_LOG_NAME_BY_ROUTE,
-  INTERNAL_SERVICE_ROUTES,
-  OPERATOR_ROUTES,
-} from '../../../src/server/auth/authorize.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { skip } from '../../setup/skip.ts'
+import { listPrivilegedRoutes } from '../../support/access-table.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { TestConsoles, toConsoleUrl } from '../../support/console.ts'
@@ -158,11 +154,10 @@ it('lets an operator silence and begin a change, and denies every route outside 
   expect(await runInTerminal(page, 'ack', 'alert', '999')).toMatch(/alert 999/i)
 
   const { value: session } = (await page.context().cookies()).find(({ name }) => name === '__Host-netq')
-  const routes = [...Object.keys(AUDIT_LOG_NAME_BY_ROUTE), '/v1/not-yet-invented']
-  for (const path of routes.filter((route) => !INTERNAL_SERVICE_ROUTES.includes(route))) {
+  for (const { path, isForOperators } of listPrivilegedRoutes()) {
     const response = await postToDaemon(server.paths.ctsAuthSocket, path, {}, 60_000, session)
     const isDenied = (await text(response.body)).includes('role-required')
-    expect(isDenied, path).toBe(!OPERATOR_ROUTES.includes(path))
+    expect(isDenied, path).toBe(!isForOperators)
   }
   const subject = expect.stringMatching(/^\w{10,}$/)
   const login = { administrator: false, role: 'operator', issuer: provider.issuer, subject }

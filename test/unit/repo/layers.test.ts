@@ -47,7 +47,7 @@ const allowedImports: Record<string, readonly string[]> = {
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['http', 'store', 'contracts', 'config', 'platform', 'text'],
   ],
-  'src/server/ratelimit': ['server/redis', 'store', 'contracts', 'config', 'platform', 'text'],
+  'src/server/ratelimit': ['server/redis', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/server/peers': ['server/pki', 'server/redis', 'contracts', 'http', 'platform', 'text'],
   'src/server/pki': ['server/redis', 'contracts', 'http', 'platform', 'text'],
   'src/server/redis': ['store', 'contracts', 'config', 'platform', 'text'],

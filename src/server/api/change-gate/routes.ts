@@ -1,14 +1,14 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply } from 'fastify'
+import { deleteRequestSchema, parseChangeRequest } from '../../../contracts/change-gate/requests.ts'
 import {
-  deleteRequestSchema,
-  parseChangeRequest,
-  TOKEN_CHANGE_GATE_PATH,
-  tokenChangeGateSchema,
-} from '../../../contracts/change-gate/requests.ts'
+  beginChangeRoute,
+  changeByTokenRoute,
+  deleteChangeRoute,
+  endChangeRoute,
+} from '../../../contracts/change-gate/routes.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { replyWithCommandResults } from '../core/forward-to-master.ts'
 import { runTokenChange } from '../core/token-change.ts'
@@ -32,15 +32,19 @@ const OPERATIONS = { begin: beginChange, end: endChange, delete: deleteChange }
 
 /** Registers the routes of `netq change begin|end|delete`, and of their counterparts in the REST API. */
 export function registerChangeGateRoutes(server: FastifyInstance, deps: ChangeGateRouteDeps): void {
-  for (const [verb, operate] of Object.entries(OPERATIONS)) {
-    server.post<{ Body: JsonFlagRequest }>(`/v1/change/${verb}`, async ({ raw, body }, reply) => {
+  for (const [route, operate] of [
+    [beginChangeRoute, beginChange],
+    [endChangeRoute, endChange],
+    [deleteChangeRoute, deleteChange],
+  ] as const) {
+    serveRoute(server, route, async ({ raw, body }, reply) => {
       const { json: _, ...request } = body ?? {}
       const outcome = await operate(deps, request, toCaller(deps.resolvePerson(raw), reply))
       return Array.isArray(outcome) ? replyWithCommandResults(reply, body, ...outcome) : outcome
     })
   }
-  server.post(TOKEN_CHANGE_GATE_PATH, ({ body }, reply) => {
-    const { do: verb, ...call } = validateRequest(tokenChangeGateSchema, body, 'invalid change')
+  serveRoute(server, changeByTokenRoute, ({ input }, reply) => {
+    const { do: verb, ...call } = input
     return runTokenChange(deps, 'change', { ...call, action: `netq change ${verb}` }, async (user) => {
       const outcome = await OPERATIONS[verb](deps, call.request, toCaller(user, reply))
       if (Array.isArray(outcome)) return { results: outcome.map(commandResults.toMessage) }

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { RestoreMode } from '../../../contracts/protocol/restore-staging.ts'
-import { JOIN_LINE_PATH } from '../../../contracts/protocol/server-join.ts'
+import { findDeclaration } from '../../../http/serve-route.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { siteSetting } from '../../../settings/sites/schema.ts'
@@ -15,21 +15,12 @@ import { formatShortList } from '../../../text/format/short-list.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
 
-/** The commands that contact another system, or store a setting that would. */
-const CONTACTING_ROUTES: ReadonlySet<string> = new Set([
-  ...['/v1/servers', '/v1/servers/trust', '/v1/notifier/test', '/v1/audit-syslog/set', '/v1/sso/set'],
-  ...['/v1/devices/add', '/v1/devices/import', '/v1/devices/accept', '/v1/devices/record'],
-  '/v1/devices/test-profile',
-  JOIN_LINE_PATH,
-  ...['/v1/sites/add', '/v1/sites/set'],
-])
-
 type DrillDeps = AdminCommandDeps & { readonly paths: InstallPaths }
 
 /** Refuses the commands that would break the silence of a drill, as soon as it is staged. */
 export function refuseContactDuringDrill(api: FastifyInstance, deps: LocalStoreDeps): void {
-  api.addHook('preHandler', async ({ routeOptions: { url = '' } }) => {
-    if (!CONTACTING_ROUTES.has(url)) return
+  api.addHook('preHandler', async (request) => {
+    if (!findDeclaration(request)?.contactsOthers) return
     // A server whose Redis is down must still be able to join a cluster. The other commands need the store.
     if (
       await openLocalStore(deps)

@@ -1,11 +1,9 @@
 /** `netq setup join`: enters a server list, and prints the line that each new server runs. */
 
-import { z } from 'zod'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { JOIN_SCRIPT, MAX_JOIN_LINE_MS } from '../../../contracts/protocol/server-join.ts'
+import { JOIN_SCRIPT } from '../../../contracts/protocol/server-join.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
@@ -19,18 +17,6 @@ import { applyServerList, buildPlan, type ServerListChange } from './add-server.
 import { proposeChange } from './propose-change.ts'
 
 type JoinLineDeps = AdminCommandDeps & { readonly paths: InstallPaths }
-
-const requestSchema = z.object({
-  addresses: z.array(z.string().max(100)).max(10),
-  forMs: z.int().min(1).default(MAX_JOIN_LINE_MS),
-})
-
-/** Throws ApiError if the request is invalid. */
-export function parseJoinLineRequest(body: unknown): z.infer<typeof requestSchema> {
-  const request = validateRequest(requestSchema, body, 'invalid request')
-  if (request.forMs > MAX_JOIN_LINE_MS) throw new ApiError(apiErrors.create('join-line-too-long'))
-  return request
-}
 
 /** Lists the server lists that this server has, or knows to be pending. */
 export async function listCurrentOrders(deps: AdminCommandDeps): Promise<(readonly string[])[]> {

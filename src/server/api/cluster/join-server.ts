@@ -1,16 +1,14 @@
 /** The two ends of a join line: the server that checks and spends its token, and the one that joins. */
 
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
+import { joinPinsRoute, joinTokenRoute } from '../../../contracts/cluster/routes.ts'
 import { parseServerHosts } from '../../../contracts/cluster/server-host.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
-import { JOIN_PINS_PATH, JOIN_TOKEN_PATH, type JoinGrant } from '../../../contracts/protocol/server-join.ts'
-import { ipSchema } from '../../../contracts/schemas.ts'
+import type { JoinGrant } from '../../../contracts/protocol/server-join.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
 import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { type JoinRight, JoinTokenFile } from '../../peers/join-tokens.ts'
@@ -24,21 +22,6 @@ interface JoinDeps extends AdminCommandDeps {
   readonly audit: Pick<AuditRecorder, 'record'>
 }
 
-const fingerprintSchema = z.string().regex(FINGERPRINT_PATTERN)
-
-const tokenRequestSchema = z.object({
-  token: z.string().max(100),
-  hostname: z.string().regex(/^\w[\w.-]{0,252}$/),
-  /** The SHA-1 of the secret of the machine's agent, or `-` if it has none. */
-  agent: z.string().regex(/^(-|[0-9a-f]{40})$/),
-  /** The identity of the installed server. Without it, the token is only checked. */
-  fingerprint: fingerprintSchema.optional(),
-})
-
-const pinsRequestSchema = z.object({
-  pins: z.array(z.object({ server: ipSchema, fingerprint: fingerprintSchema })).max(2),
-})
-
 export function registerJoinRoutes(server: FastifyInstance, deps: JoinDeps): void {
   const { self, state } = deps
   const tokens = new JoinTokenFile(deps.paths.joinTokens)
@@ -47,12 +30,8 @@ export function registerJoinRoutes(server: FastifyInstance, deps: JoinDeps): voi
     if (!right) throw new ApiError(apiErrors.create('join-token-invalid'))
     return right
   }
-  server.post(JOIN_TOKEN_PATH, async ({ body }): Promise<JoinGrant> => {
-    const { token, hostname, agent, fingerprint } = validateRequest(
-      tokenRequestSchema,
-      body,
-      'invalid request',
-    )
+  serveRoute(server, joinTokenRoute, async ({ input }): Promise<JoinGrant> => {
+    const { token, hostname, agent, fingerprint } = input
     const right = requireRight(token)
     const { address, order } = right
     if (!(await listCurrentOrders(deps)).some((list) => list.join() === order.join()))
@@ -71,8 +50,8 @@ export function registerJoinRoutes(server: FastifyInstance, deps: JoinDeps): voi
     return { servers: order.map((ip) => ({ address: ip, fingerprint: findPin(ip) })) }
   })
   // Before the new server has a list, so that it never trusts the cluster on first use.
-  server.post(JOIN_PINS_PATH, async ({ body }) => {
-    const { pins } = validateRequest(pinsRequestSchema, body, 'invalid request')
+  serveRoute(server, joinPinsRoute, async ({ input }) => {
+    const { pins } = input
     if (state.desired?.formed) throw new ApiError(apiErrors.create('join-not-needed', { server: self }))
     for (const { server: ip, fingerprint } of pins) state.setPin(ip, fingerprint)
     return {}

@@ -1,10 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
+import { renewIdentityRoute } from '../../../contracts/cluster/routes.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { type ConfirmableRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { replaceFile } from '../../../platform/files.ts'
 import type { Logger } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -13,8 +15,6 @@ import { quorumSize } from '../../control/decide/cluster-facts.ts'
 import { type MemberSurveyDeps, probeMember, surveyMembers } from '../../peers/member-survey.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
 import { streamSteps } from '../core/stream-steps.ts'
-
-export const RENEW_IDENTITY_PATH = '/v1/identity/renew'
 
 interface RenewIdentityDeps extends MemberSurveyDeps {
   readonly paths: InstallPaths
@@ -26,7 +26,7 @@ interface RenewIdentityDeps extends MemberSurveyDeps {
 
 /** Serves `netq config ts renew identity`. */
 export function registerRenewIdentityRoute(api: FastifyInstance, deps: RenewIdentityDeps): void {
-  api.post<{ Body: ConfirmableRequest | undefined }>(RENEW_IDENTITY_PATH, async ({ body = {} }, reply) => {
+  serveRoute(api, renewIdentityRoute, async ({ body = {} }, reply) => {
     const run = async (emit: EmitProgress) => {
       const status = await renewIdentity(deps, body.yes === true, emit)
       if (status !== EXIT_STATUS.success) return status

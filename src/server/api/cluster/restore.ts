@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path'
 import type { Redis } from 'ioredis'
+import type { restoreDataRoute } from '../../../contracts/backup/routes.ts'
 import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { changeBlockers } from '../../../contracts/messages/change-blockers.ts'
 import { RESTORE_REASON_CODES } from '../../../contracts/messages/controller-reasons.ts'
@@ -8,8 +9,9 @@ import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
 import { RESTORE_ACTIONS } from '../../../contracts/messages/restore-steps.ts'
-import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import type { RestoreMode, RestoreStagingTarget } from '../../../contracts/protocol/restore-staging.ts'
+import type { RequestFlags, RouteInput } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -68,7 +70,7 @@ interface RestoreDeps extends AdminCommandDeps {
  */
 export async function restoreBackup(
   deps: RestoreDeps,
-  request: RestoreRequest & { readonly mode: RestoreMode },
+  request: RouteInput<typeof restoreDataRoute> & RequestFlags & { readonly mode: RestoreMode },
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<number> {

@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import type { trustServerRoute } from '../../../contracts/cluster/routes.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
-import type { TrustServerRequest } from '../../../contracts/protocol/local-api.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
@@ -24,7 +25,7 @@ interface TrustTarget {
 /** Validates a `trust server` request. Throws ApiError if it is invalid. */
 export function parseTrustRequest(
   { self, controller, state, peers }: AdminCommandDeps,
-  { server: entered, fingerprint }: TrustServerRequest,
+  { server: entered, fingerprint }: RouteInput<typeof trustServerRoute>,
 ): TrustTarget {
   const server = normalizeServerAddress(String(entered))
   const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]

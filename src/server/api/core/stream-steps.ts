@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream'
-import type { FastifyReply } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { formatJsonExitLine } from '../../../contracts/messages/command-results.ts'
 import { ApiError } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
@@ -10,6 +10,9 @@ import {
   EXIT_NEEDS_CONFIRMATION,
   type JsonFlagRequest,
 } from '../../../contracts/protocol/local-api.ts'
+import type { AdminRoute, RequestFlags } from '../../../contracts/protocol/route.ts'
+import type { RouteRequest } from '../../../http/serve-route.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
@@ -21,6 +24,22 @@ export type StreamingCommand = (
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ) => Promise<number>
+
+/** Registers a streaming command. `prepare` runs first, so that its errors still get an HTTP status. */
+export function serveCommand<R extends AdminRoute>(
+  server: FastifyInstance,
+  log: Logger,
+  route: R,
+  prepare: (request: RouteRequest<R>, reply: FastifyReply) => StreamingCommand | Promise<StreamingCommand>,
+): void {
+  serveRoute(server, route, async (request, reply) =>
+    streamSteps(log, reply, await prepare(request, reply), request.body ?? {}),
+  )
+}
+
+/** Without `yes`, a command that needs confirmation only prints its plan. */
+export const isConfirmed = ({ body }: { readonly body: RequestFlags | undefined }): boolean =>
+  body?.yes === true
 
 /**
  * Streams an operation's steps, one line each as text or JSON, followed by its exit status. An operation that

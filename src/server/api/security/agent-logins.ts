@@ -1,15 +1,14 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import {
-  AGENT_LOGIN_PATH,
+  agentLoginRoute,
   type LoginEdit,
   type LoginEditResult,
-  loginRequestSchema,
 } from '../../../contracts/protocol/agent-login.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
+import { revokeAgentRoute } from '../../../settings/enrollment/routes.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import {
   type MasterForwardDeps,
@@ -31,26 +30,18 @@ export async function editLogins(
 
 /** Registers the agents' login requests, which netqd passes on, and `netq config ts revoke agent`. */
 export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post(AGENT_LOGIN_PATH, ({ body }) =>
-    editLogins(deps, { do: 'grant', ...validateRequest(loginRequestSchema, body, 'invalid login request') }),
-  )
-  server.post<{ Body: JsonFlagRequest & { hostname?: unknown } }>(
-    '/v1/enrolment/revoke',
-    async ({ body }, reply) => {
-      const { hostname } = body ?? {}
-      if (typeof hostname !== 'string' || hostname === '' || hostname.length > 253)
-        throw new ApiError(apiErrors.create('host-missing'))
-      await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
-      const { revoked = [] } = await writeSetting(deps, 'logins', {
-        do: 'revoke',
-        host: normalizeHostname(hostname),
-      })
-      if (revoked.length === 0) throw new ApiError(apiErrors.create('no-agent-to-revoke', { hostname }))
-      return replyWithCommandResults(
-        reply,
-        body,
-        commandResults.create('agent-revoked', { hostnames: revoked }),
-      )
-    },
-  )
+  serveRoute(server, agentLoginRoute, ({ input }) => editLogins(deps, { do: 'grant', ...input }))
+  serveRoute(server, revokeAgentRoute, async ({ input: { hostname }, body }, reply) => {
+    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
+    const { revoked = [] } = await writeSetting(deps, 'logins', {
+      do: 'revoke',
+      host: normalizeHostname(hostname),
+    })
+    if (revoked.length === 0) throw new ApiError(apiErrors.create('no-agent-to-revoke', { hostname }))
+    return replyWithCommandResults(
+      reply,
+      body,
+      commandResults.create('agent-revoked', { hostnames: revoked }),
+    )
+  })
 }

@@ -1,8 +1,9 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
-import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../../../contracts/protocol/read-access.ts'
+import type { RequestFlags } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -60,7 +61,7 @@ const NAMES_PER_LINE = 50
 /** Runs `netq config ts harden`. It changes only the settings that are still weak, so it can be repeated. */
 export async function hardenCluster(
   commandDeps: AdminCommandDeps & { readonly paths: InstallPaths },
-  { dryRun, yes }: HardenRequest,
+  { dryRun, yes }: RequestFlags,
   emit: EmitProgress,
 ): Promise<number> {
   const deps = { ...commandDeps, view: () => fetchClusterView(commandDeps) }

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { showSecurityRoute } from '../../../contracts/access/routes.ts'
 import { classifyCertificate } from '../../../contracts/cluster/installed-certificate.ts'
 import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import {
@@ -7,8 +8,8 @@ import {
   securityFindings,
   toSecurityFindingJson,
 } from '../../../contracts/messages/security-findings.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { apiTokenSetting } from '../../../settings/api-tokens/schema.ts'
 import { readAuditForwarding } from '../../../settings/audit-syslog/server/handlers.ts'
@@ -34,7 +35,7 @@ const { create } = securityFindings
 
 /** Registers the route of `netq config ts show security`. Findings do not affect its exit status. */
 export function registerSecurityReportRoute(server: FastifyInstance, deps: LocalStoreDeps): void {
-  server.post<{ Body: JsonFlagRequest }>('/v1/security/show', async (request, reply) => {
+  serveRoute(server, showSecurityRoute, async (request, reply) => {
     const poll = await pollCluster(deps)
     const stored = await findStoredWeaknesses(deps, poll).catch((error: unknown) => [
       create('settings-unreadable', { problem: errorMessage(error) }),

@@ -5,17 +5,17 @@ import {
   MAX_COMMENT_CHARS,
   toAcknowledgmentJson,
 } from '../../../contracts/alerts/alert.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import {
-  alertIdSchema,
-  commentSchema,
-  TOKEN_ACKNOWLEDGMENT_PATH,
-  tokenAcknowledgmentSchema,
-} from '../../../contracts/protocol/alert-acknowledgment.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+  acceptAlertRoute,
+  acknowledgeAlertRoute,
+  alertByTokenRoute,
+  unacknowledgeAlertRoute,
+} from '../../../contracts/alerts/routes.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { alertIdSchema, commentSchema } from '../../../contracts/protocol/alert-acknowledgment.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { type MasterForwardDeps, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
@@ -38,25 +38,25 @@ const REFUSAL_CODES = { UNKNOWN: 'no-alert', PENDING: 'alert-pending', RESOLVED:
 
 /** Registers the routes of `netq ack|unack|accept alert`, and of their counterparts in the REST API. */
 export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: AcknowledgmentDeps): void {
-  for (const verb of ['ack', 'unack', 'accept'] as const) {
-    server.post<{ Body: JsonFlagRequest & AcknowledgmentRequest }>(
-      `/v1/alerts/${verb}`,
-      async ({ raw, body }, reply) => {
-        const user = deps.resolvePerson(raw)
-        const { id } = await editAcknowledgment(deps, verb, body ?? {}, user)
-        if (verb === 'accept')
-          return replyWithCommandResults(reply, body, ...(await completeAcceptance(deps, id, user)).results)
-        const result =
-          verb === 'ack'
-            ? commandResults.create('alert-acknowledged', { id, user })
-            : commandResults.create('alert-unacknowledged', { id })
-        return replyWithCommandResults(reply, body, result)
-      },
-    )
+  for (const [verb, route] of [
+    ['ack', acknowledgeAlertRoute],
+    ['unack', unacknowledgeAlertRoute],
+    ['accept', acceptAlertRoute],
+  ] as const) {
+    serveRoute(server, route, async ({ raw, body, input }, reply) => {
+      const user = deps.resolvePerson(raw)
+      const { id } = await editAcknowledgment(deps, verb, input, user)
+      if (verb === 'accept')
+        return replyWithCommandResults(reply, body, ...(await completeAcceptance(deps, id, user)).results)
+      const result =
+        verb === 'ack'
+          ? commandResults.create('alert-acknowledged', { id, user })
+          : commandResults.create('alert-unacknowledged', { id })
+      return replyWithCommandResults(reply, body, result)
+    })
   }
-  server.post(TOKEN_ACKNOWLEDGMENT_PATH, async ({ body }) => {
-    const parsed = validateRequest(tokenAcknowledgmentSchema, body, 'invalid acknowledgment')
-    const { token, address, do: verb, ...request } = parsed
+  serveRoute(server, alertByTokenRoute, async ({ input }) => {
+    const { token, address, do: verb, ...request } = input
     const scope = verb === 'accept' ? 'accept' : 'acknowledge'
     const call = { token, address, action: `netq ${verb} alert`, request }
     const { id, acknowledgment } = await runTokenChange(deps, scope, call, (user) =>

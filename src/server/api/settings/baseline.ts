@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { acceptLossRoute, learnBaselineRoute } from '../../../contracts/alerts/routes.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { BaselineEditReply } from '../../../contracts/protocol/baseline.ts'
@@ -6,13 +7,12 @@ import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
-  lossSelectorSchema,
   MAX_LISTED_LOSSES,
 } from '../../../contracts/protocol/baseline-commands.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { EDIT_BASELINE_QUERY } from '../../../contracts/queries/specs.ts'
 import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { waitForReplicaAck } from '../../../store/client/replication.ts'
@@ -36,20 +36,15 @@ export type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'sel
 
 /** Registers the routes of `netq config ts accept loss` and `netq config ts learn baseline`. */
 export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRouteDeps): void {
-  server.post<{ Body: JsonFlagRequest & { id?: unknown } }>(
-    '/v1/baseline/accept',
-    async ({ body }, reply) => {
-      const id = lossSelectorSchema.safeParse(typeof body?.id === 'string' && body.id.toLowerCase()).data
-      if (id === undefined) throw new ApiError(apiErrors.create('bad-loss-id'))
-      const { accepted, acceptedCount: count } = await editBaseline(deps, { accept: id })
-      if (count === 0 && id !== 'all') throw new ApiError(apiErrors.create('no-loss', { id }))
-      if (count === 0) return replyWithCommandResults(reply, body, commandResults.create('no-losses'))
-      const losses = accepted.map((loss) => commandResults.create('loss-accepted', loss))
-      const summary = commandResults.create('losses-accepted', { count, unlisted: count - accepted.length })
-      return replyWithCommandResults(reply, body, ...losses, summary)
-    },
-  )
-  server.post<{ Body: JsonFlagRequest }>('/v1/baseline/learn', async ({ body }, reply) => {
+  serveRoute(server, acceptLossRoute, async ({ input: { id }, body }, reply) => {
+    const { accepted, acceptedCount: count } = await editBaseline(deps, { accept: id })
+    if (count === 0 && id !== 'all') throw new ApiError(apiErrors.create('no-loss', { id }))
+    if (count === 0) return replyWithCommandResults(reply, body, commandResults.create('no-losses'))
+    const losses = accepted.map((loss) => commandResults.create('loss-accepted', loss))
+    const summary = commandResults.create('losses-accepted', { count, unlisted: count - accepted.length })
+    return replyWithCommandResults(reply, body, ...losses, summary)
+  })
+  serveRoute(server, learnBaselineRoute, async ({ body }, reply) => {
     const { destinations } = await editBaseline(deps, { learn: true })
     return replyWithCommandResults(reply, body, commandResults.create('baseline-learned', { destinations }))
   })

@@ -1,12 +1,14 @@
 import { dirname } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
+import {
+  addCertificateRoute,
+  deleteCertificateRoute,
+  showCertificateRoute,
+} from '../../../contracts/access/routes.ts'
 import { classifyCertificate } from '../../../contracts/cluster/installed-certificate.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { MAX_KEY_FILE_BYTES } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json.ts'
@@ -15,10 +17,6 @@ import { type CertificateDetails, InvalidCertificateError } from '../../pki/cert
 import type { HttpsCertificateManager } from '../../pki/https-certificate-manager.ts'
 import { replyWithCommandResults } from '../core/forward-to-master.ts'
 
-/** The client reads the files with its user's rights and sends their content. cts-auth is given no path. */
-const addRequestSchema = z.object({ certificate: z.string(), privateKey: z.string() })
-/** Two files, in which JSON may need six bytes for each one. */
-const MAX_ADD_REQUEST_BYTES = 13 * MAX_KEY_FILE_BYTES
 const MAX_RESULT_NAMES = 20
 
 interface CertificateDeps {
@@ -29,9 +27,8 @@ interface CertificateDeps {
 /** Registers the routes of `netq config ts add|show|del certificate`, which affect only this server. */
 export function registerCertificateRoutes(server: FastifyInstance, deps: CertificateDeps): void {
   const { installed } = deps.httpsCertificates
-  const options = { bodyLimit: MAX_ADD_REQUEST_BYTES }
-  server.post<{ Body: JsonFlagRequest }>('/v1/certificate/add', options, async ({ body }, reply) => {
-    const { certificate, privateKey } = validateRequest(addRequestSchema, body, 'invalid certificate request')
+  serveRoute(server, addCertificateRoute, async ({ input, body }, reply) => {
+    const { certificate, privateKey } = input
     try {
       const { names, validUntil } = installed.install({ certificate, key: privateKey }, Date.now())
       const facts = { names: names.slice(0, MAX_RESULT_NAMES), validUntil: formatIsoSeconds(validUntil) }
@@ -42,11 +39,11 @@ export function registerCertificateRoutes(server: FastifyInstance, deps: Certifi
       throw new ApiError(apiErrors.create('bad-certificate', { problem: error.message }))
     }
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/certificate/delete', async ({ body }, reply) => {
+  serveRoute(server, deleteCertificateRoute, async ({ body }, reply) => {
     if (!installed.remove()) throw new ApiError(apiErrors.create('no-certificate'))
     return replyWithCommandResults(reply, body, commandResults.create('certificate-deleted'))
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/certificate/show', async ({ body }, reply) => {
+  serveRoute(server, showCertificateRoute, async ({ body }, reply) => {
     const details = installed.details ?? deps.httpsCertificates.generated
     if (!details) {
       const problem = `This server has no HTTPS certificate. For the reason, see ${deps.paths.logs['cts-auth']}`

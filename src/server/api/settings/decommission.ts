@@ -1,13 +1,15 @@
+import type { decommissionRoute } from '../../../contracts/access/routes.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
-import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   MAX_HOSTS_PER_REQUEST,
 } from '../../../contracts/protocol/peer.ts'
 import { isRecent } from '../../../contracts/protocol/recency.ts'
+import type { RequestFlags, RouteInput } from '../../../contracts/protocol/route.ts'
 import type { AgentRecord, AgentReportedInfo } from '../../../contracts/queries/store-reader.ts'
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
@@ -37,7 +39,7 @@ type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & {
  */
 export async function decommissionHosts(
   deps: AdminCommandDeps,
-  { hostname, yes }: DecommissionRequest,
+  { hostname, yes }: RouteInput<typeof decommissionRoute> & RequestFlags,
   emit: EmitProgress,
 ): Promise<number> {
   const { ip: master, redis } = findWritableServer(await pollForMaster(deps)) ?? {}

@@ -4,9 +4,16 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../contracts/protocol/peer.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS } from '../../../settings/enrollment/modes.ts'
+import {
+  type acceptAgentRoute,
+  addEnrollmentTokenRoute,
+  deleteEnrollmentTokenRoute,
+} from '../../../settings/enrollment/routes.ts'
 import {
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
@@ -15,7 +22,6 @@ import {
 import { type EnrollmentToken, SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
 import {
   buildNamedRecord,
-  type NamedSettingRoute,
   replyWithToken,
   requireSettingName,
   type SettingsDeps,
@@ -55,14 +61,16 @@ interface ApprovalRequest {
 }
 
 /** Validates an `accept agent` request. Throws ApiError if it is invalid. */
-export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): ApprovalRequest {
-  if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
-  if (fingerprint === undefined) return { hostname, yes: yes === true }
+export function parseAcceptRequest(
+  { hostname, fingerprint }: RouteInput<typeof acceptAgentRoute>,
+  yes: boolean,
+): ApprovalRequest {
+  if (fingerprint === undefined) return { hostname, yes }
   const digest = parseAgentFingerprint(String(fingerprint))
   if (digest === undefined)
     throw new ApiError(apiErrors.create('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
   if (selectsSeveral(hostname)) throw new ApiError(apiErrors.create('fingerprint-of-several', { hostname }))
-  return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
+  return { hostname: normalizeHostname(hostname), digest, yes }
 }
 
 /** Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval. */
@@ -139,7 +147,7 @@ interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSetti
 
 /** Registers the routes of `netq config ts add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
+  serveRoute(server, addEnrollmentTokenRoute, async (request, reply) => {
     const token = buildNamedRecord(deps, request)
     const { name } = token
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
@@ -147,7 +155,7 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const result = commandResults.create('enrolment-token-made', { name, token: text })
     return replyWithToken(reply, request.body, result, text)
   })
-  server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (request, reply) => {
+  serveRoute(server, deleteEnrollmentTokenRoute, async (request, reply) => {
     const name = requireSettingName(request.body)
     const { outcome } = await writeSetting(deps, 'enrollment', { do: 'del', name })
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))

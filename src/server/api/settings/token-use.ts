@@ -1,8 +1,9 @@
 import type { FastifyInstance } from 'fastify'
+import { reportTokenUseRoute } from '../../../contracts/access/service-routes.ts'
 import { TokenUseAggregator } from '../../../contracts/events/token-use-aggregator.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import type { SettingEdit } from '../../../contracts/protocol/setting-writes.ts'
-import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../contracts/protocol/token-use.ts'
+import type { TokenUse } from '../../../contracts/protocol/token-use.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { ChangeSignal } from '../../../platform/daemon/trigger.ts'
 import { apiTokenSetting } from '../../../settings/api-tokens/schema.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
@@ -39,9 +40,8 @@ export class TokenUseTracker {
   }
 
   registerRoute(api: FastifyInstance): void {
-    api.post(TOKEN_USE_PATH, async ({ body }) => {
-      for (const use of validateRequest(tokenUseReportSchema, body, 'invalid token report').uses)
-        this.add(use)
+    serveRoute(api, reportTokenUseRoute, async ({ input }) => {
+      for (const use of input.uses) this.add(use)
       return {}
     })
   }

@@ -1,8 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import type { ClusterViewRequest } from '../../../contracts/cluster/cluster-view-schema.ts'
-import { MAX_VIEW_WAIT_MS, VIEW_CHANGE_PATH } from '../../../contracts/cluster/cluster-view-schema.ts'
+import { MAX_VIEW_WAIT_MS } from '../../../contracts/cluster/cluster-view-schema.ts'
+import { clusterViewRoute, viewChangeRoute } from '../../../contracts/cluster/routes.ts'
 import { encodeServerStatus } from '../../../contracts/messages/server-status.ts'
 import type { ClusterView } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { waitForTrigger } from '../../../platform/daemon/trigger.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { collectReports } from '../../control/decide/cluster-facts.ts'
@@ -22,8 +23,8 @@ export function registerClusterViewRoutes(
   deps: ViewDeps & { readonly address: string | undefined; readonly paths: InstallPaths },
 ): void {
   const { controller, address, paths } = deps
-  server.post<{ Body: ClusterViewRequest | null }>('/v1/view', async ({ body }) => {
-    const shared = body?.acceptsResting === true ? controller.restingView : undefined
+  serveRoute(server, clusterViewRoute, async ({ input }) => {
+    const shared = input.acceptsResting ? controller.restingView : undefined
     const reachableAt = address === undefined ? findReachableAddress(paths) : undefined
     return serializeClusterView({
       ...(await fetchClusterView(deps, shared)),
@@ -31,7 +32,7 @@ export function registerClusterViewRoutes(
       ...(shared && { isResting: true }),
     })
   })
-  server.post(VIEW_CHANGE_PATH, async () => ({
+  serveRoute(server, viewChangeRoute, async () => ({
     hasChanged: !controller.restingView || (await waitForTrigger(controller.changed, MAX_VIEW_WAIT_MS)),
   }))
 }

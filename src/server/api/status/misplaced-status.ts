@@ -1,13 +1,18 @@
 import type { FastifyInstance } from 'fastify'
 import { createUnknownHealth, formatClusterHealth } from '../../../contracts/cluster/health.ts'
 import type { Misplacement } from '../../../contracts/cluster/misplacement.ts'
+import {
+  checkClusterRoute,
+  clusterViewRoute,
+  renewIdentityRoute,
+  showServersRoute,
+} from '../../../contracts/cluster/routes.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { serverStatuses } from '../../../contracts/messages/server-status.ts'
 import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
 import { EXIT_LINE_PREFIX, type JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { formatServerTable, toServersJson } from '../../control/observe/server-status-table.ts'
 import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
-import { RENEW_IDENTITY_PATH } from '../cluster/renew-identity.ts'
 
 /** Makes the admin API of a misplaced server report that, and refuse everything but the way out. */
 export function answerAsMisplaced(
@@ -24,18 +29,18 @@ export function answerAsMisplaced(
   api.addHook('preHandler', async (request, reply) => {
     const isJson = (request.body as JsonFlagRequest | undefined)?.json === true
     switch (request.routeOptions.url) {
-      case RENEW_IDENTITY_PATH:
+      case renewIdentityRoute.path:
         return undefined
-      case '/v1/servers/show':
+      case showServersRoute.path:
         if (isJson) return reply.send({ ...toServersJson(rows), pending: [], misplaced: reason })
         return reply.type('text/plain').send(`${formatServerTable(rows, Date.now())}\n${reason.sentence}.\n`)
-      case '/v1/check': {
+      case checkClusterRoute.path: {
         const health = createUnknownHealth(reason)
         return reply
           .type('text/plain')
           .send(`${formatClusterHealth(health, isJson)}${EXIT_LINE_PREFIX}${health.exit}\n`)
       }
-      case '/v1/view': {
+      case clusterViewRoute.path: {
         const { running, acceptsWrites } = await surveyMembers(deps)
         // If no member runs, as when all have lost their addresses, the notifier must raise the alarm.
         if (running.length > 0)

@@ -4,7 +4,6 @@ import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { healthReasons } from '../../../contracts/messages/health-reasons.ts'
-import type { ShowServersRequest } from '../../../contracts/protocol/local-api.ts'
 import { parseStoredRole } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { formatAge } from '../../../text/format/duration.ts'
@@ -96,7 +95,7 @@ export interface AgentHealthSummary {
 /** Renders `netq config ts show server [<ip>]` as text or JSON. Throws ApiError for an unknown server. */
 export async function renderServerStatus(
   deps: ServerStatusDeps,
-  request: ShowServersRequest,
+  request: { readonly address?: string | undefined; readonly json?: boolean },
 ): Promise<string | object> {
   const { controller, self } = deps
   const poll = await pollCluster(deps)

@@ -1,14 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
+import { finishSsoRoute, loginMethodsRoute, startSsoRoute } from '../../../contracts/access/routes.ts'
 import { type ConsoleLoginMethods, SSO_CALLBACK_PATH } from '../../../contracts/protocol/console-api.ts'
-import {
-  SSO_FINISH_PATH,
-  SSO_METHODS_PATH,
-  SSO_START_PATH,
-  type SsoFinishResponse,
-  type SsoStartResponse,
-} from '../../../contracts/protocol/login.ts'
+import type { SsoFinishResponse, SsoStartResponse } from '../../../contracts/protocol/login.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { SsoSetting } from '../../../settings/sso/schema.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import type { SessionManager } from '../sessions.ts'
@@ -27,16 +23,6 @@ const MAX_CONCURRENT_STEPS = 16
 const MAX_USED_STATES = 10_000
 const MAX_LOGINS_PER_BROWSER = 10
 
-const startSchema = z.object({
-  origin: z.string().catch(''),
-  /** A path on the console's own origin, short enough for the cookie. */
-  returnTo: z
-    .string()
-    .regex(/^\/(?!\/)[!#-[\]-~]{0,1500}$/)
-    .catch('/'),
-})
-const finishSchema = z.object({ pending: z.string().catch(''), query: z.string().catch('') })
-
 export interface SsoLoginDeps {
   readonly sessions: SessionManager
   readonly audit: Pick<AuditRecorder, 'record'>
@@ -49,12 +35,13 @@ export interface SsoLoginDeps {
 /** Adds the routes through which the console logs users in at the identity provider. */
 export function registerSsoLoginRoutes(server: FastifyInstance, deps: SsoLoginDeps): void {
   const logins = new SsoLoginHandler(deps)
-  server.post(
-    SSO_METHODS_PATH,
+  serveRoute(
+    server,
+    loginMethodsRoute,
     async (): Promise<ConsoleLoginMethods> => ({ sso: (await deps.fetchSetting()) !== undefined }),
   )
-  server.post(SSO_START_PATH, ({ body, raw }) => logins.start(body, deps.resolveAddress(raw)))
-  server.post(SSO_FINISH_PATH, ({ body, raw }) => logins.finish(body, deps.resolveAddress(raw)))
+  serveRoute(server, startSsoRoute, ({ input, raw }) => logins.start(input, deps.resolveAddress(raw)))
+  serveRoute(server, finishSsoRoute, ({ input, raw }) => logins.finish(input, deps.resolveAddress(raw)))
 }
 
 const LOGIN_EVENT = { source: 'console', action: 'console login' } as const
@@ -69,9 +56,11 @@ class SsoLoginHandler {
     this.deps = deps
   }
 
-  start(body: unknown, address: string | undefined): Promise<SsoStartResponse> {
+  start(
+    { origin, returnTo }: RouteInput<typeof startSsoRoute>,
+    address: string | undefined,
+  ): Promise<SsoStartResponse> {
     return this.runStep('start', address, async (setting, key) => {
-      const { origin, returnTo } = startSchema.parse(Object(body))
       const allowed = listRedirectUris(setting, this.deps.listServers())
       const redirectUri = allowed.find((uri) => uri === origin + SSO_CALLBACK_PATH)
       if (redirectUri === undefined) {
@@ -83,9 +72,11 @@ class SsoLoginHandler {
     })
   }
 
-  finish(body: unknown, address: string | undefined): Promise<SsoFinishResponse> {
+  finish(
+    { pending, query }: RouteInput<typeof finishSsoRoute>,
+    address: string | undefined,
+  ): Promise<SsoFinishResponse> {
     return this.runStep('finish', address, async (setting, key) => {
-      const { pending, query } = finishSchema.parse(Object(body))
       const login = pending
         .split('.', MAX_LOGINS_PER_BROWSER)
         .map((sealed) => unsealLogin(sealed, key, Date.now()))

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -13,21 +13,22 @@ import { readAuditState } from '../../../store/read/audit-log.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
+import { deleteAuditSyslogRoute, setAuditSyslogRoute, showAuditSyslogRoute } from '../routes.ts'
 import type { AuditSyslog } from '../schema.ts'
 import { deleteAuditSyslog, setAuditSyslog } from '../section.ts'
 
 /** Registers the routes of `netq config ts set|del|show audit-syslog`. */
 export function registerAuditSyslogRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/set', async ({ body }, reply) => {
+  serveRoute(server, setAuditSyslogRoute, async ({ body }, reply) => {
     const syslog = await editSection(deps, (context) => setAuditSyslog(context, body))
     const result = commandResults.create('audit-syslog-set', { server: formatUrl(syslog) })
     return replyWithCommandResults(reply, body, result)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/delete', async ({ body }, reply) => {
+  serveRoute(server, deleteAuditSyslogRoute, async ({ body }, reply) => {
     await editSection(deps, deleteAuditSyslog)
     return replyWithCommandResults(reply, body, commandResults.create('audit-syslog-deleted'))
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/audit-syslog/show', async ({ body }, reply) => {
+  serveRoute(server, showAuditSyslogRoute, async ({ body }, reply) => {
     const forwarding = await readAuditForwarding(deps)
     const view = {
       json: () => ({ auditSyslog: forwarding ?? null }),

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest, UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { MasterForwardDeps } from '../../../server/api/core/forward-to-master.ts'
 import {
   openLocalStore,
@@ -11,14 +11,13 @@ import { readBlueprint } from '../../../store/settings/read.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'
+import { addBlueprintRoute, deleteBlueprintRoute, showBlueprintRoute } from '../routes.ts'
 import type { ExpectedCable } from '../schema.ts'
-import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../schema.ts'
 import { replaceBlueprint } from '../section.ts'
 
 /** Registers the routes of `netq config ts add|show|del blueprint`. */
 export function registerBlueprintRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  const bodyLimit = MAX_BLUEPRINT_UPLOAD_BYTES
-  server.post<{ Body: UploadFileRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
+  serveRoute(server, addBlueprintRoute, async (request, reply) => {
     const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.body ?? {})
     await editSection(deps, (context) => replaceBlueprint(context, cables))
     const result = commandResults.create('blueprint-added', { cables: cables.length })
@@ -27,11 +26,11 @@ export function registerBlueprintRoutes(server: FastifyInstance, deps: MasterFor
     const warned = warnings.map((warning) => commandResults.create('blueprint-warning', { warning }))
     return replyWithCommandResults(reply, request.body, result, ...skipped, ...warned)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
+  serveRoute(server, deleteBlueprintRoute, async (request, reply) => {
     await editSection(deps, (context) => replaceBlueprint(context, []))
     return replyWithCommandResults(reply, request.body, commandResults.create('blueprint-deleted'))
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/show', async (request, reply) => {
+  serveRoute(server, showBlueprintRoute, async (request, reply) => {
     const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
     return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ links: cables.map(toLinkJson) }),

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
@@ -18,11 +19,11 @@ import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   buildNamedRecord,
-  type NamedSettingRoute,
   requireSettingName,
   type SettingsDeps,
 } from '../../framework/server/named-settings.ts'
 import { describeLogin, parseLogin } from '../parse-login.ts'
+import { addCredentialRoute, deleteCredentialRoute, showCredentialsRoute } from '../routes.ts'
 import { listUsedCredentials } from '../schema.ts'
 import { deleteCredential, putCredential } from './edits.ts'
 
@@ -31,7 +32,7 @@ const addRequestSchema = z.object({ type: z.string(), values: z.array(z.tuple([z
 
 /** Registers the routes of `netq add|del credential` and `netq show credentials`. */
 export function registerCredentialRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  server.post<NamedSettingRoute>('/v1/credentials/add', async (request, reply) => {
+  serveRoute(server, addCredentialRoute, async (request, reply) => {
     const base = buildNamedRecord(deps, request)
     const { name } = base
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-credential'))
@@ -40,12 +41,12 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
     const results = await editSection(deps, (context) => putCredential(context, base, login))
     return replyWithCommandResults(reply, request.body, ...results)
   })
-  server.post<NamedSettingRoute>('/v1/credentials/delete', async (request, reply) => {
+  serveRoute(server, deleteCredentialRoute, async (request, reply) => {
     const name = requireSettingName(request.body)
     await editSection(deps, (context) => deleteCredential(context, name))
     return replyWithCommandResults(reply, request.body, commandResults.create('credential-deleted', { name }))
   })
-  server.post<NamedSettingRoute>('/v1/credentials/show', async ({ body }, reply) =>
+  serveRoute(server, showCredentialsRoute, async ({ body }, reply) =>
     replyFromLocalStore(deps, reply, body, await fetchCredentialView(deps)),
   )
 }

@@ -12,6 +12,7 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
 import { type StreamingCommand, streamSteps } from '../../../server/api/core/stream-steps.ts'
@@ -23,15 +24,21 @@ import { type NamedSettingRoute, requireSettingName } from '../../framework/serv
 import { toHeldDevice } from '../device-hold.ts'
 import { describeHold } from '../held-device.ts'
 import { type Profiles, profilesSchema } from '../profile.ts'
+import {
+  acceptDeviceRoute,
+  acceptJumpHostRoute,
+  addDeviceRoute,
+  deleteDeviceRoute,
+  importDevicesRoute,
+  recordDeviceRoute,
+  testProfileRoute,
+} from '../routes.ts'
 import { prepareAddDevice } from './add-device.ts'
 import { registerCredentialRoutes } from './credential-handlers.ts'
 import { DeviceAdder, type DeviceDeps } from './device-adder.ts'
 import { deviceEntrySchema } from './device-entry.ts'
 import { acceptDevice, acceptJumpHost, deleteDevice, requireDevice } from './edits.ts'
 import { importDevices, importRequestSchema } from './import-devices.ts'
-
-/** Enough for the largest number of devices, with long names and their connection settings. */
-const MAX_IMPORT_BYTES = 8_000_000
 
 const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
 const acceptRequestSchema = z.object({ fingerprint: z.string().max(1000) })
@@ -51,7 +58,7 @@ export function registerDeviceRoutes(
   const describeUser = ({ raw }: FastifyRequest) => `${deps.resolveUser(raw)} on ${deps.self}`
   const openAdder = (request: FastifyRequest) => DeviceAdder.open(deps, describeUser(request))
   registerCredentialRoutes(server, deps)
-  server.post<NamedSettingRoute>('/v1/devices/add', async (request, reply) => {
+  serveRoute(server, addDeviceRoute, async (request, reply) => {
     const { force = false, ...entry } = validateRequest(addRequestSchema, request.body, 'invalid device')
     return streamSteps(
       deps.log,
@@ -60,17 +67,13 @@ export function registerDeviceRoutes(
       request.body,
     )
   })
-  server.post<NamedSettingRoute>(
-    '/v1/devices/import',
-    { bodyLimit: MAX_IMPORT_BYTES },
-    async (request, reply) => {
-      const parsed = validateRequest(importRequestSchema, request.body, 'invalid devices')
-      const adder = await openAdder(request)
-      const run: StreamingCommand = (emit, isConnected) => importDevices(adder, parsed, emit, isConnected)
-      return streamSteps(deps.log, reply, run, request.body)
-    },
-  )
-  server.post<NamedSettingRoute>('/v1/devices/accept', async (request, reply) => {
+  serveRoute(server, importDevicesRoute, async (request, reply) => {
+    const parsed = validateRequest(importRequestSchema, request.body, 'invalid devices')
+    const adder = await openAdder(request)
+    const run: StreamingCommand = (emit, isConnected) => importDevices(adder, parsed, emit, isConnected)
+    return streamSteps(deps.log, reply, run, request.body)
+  })
+  serveRoute(server, acceptDeviceRoute, async (request, reply) => {
     const { body } = request
     const { fingerprint } = validateRequest(acceptDeviceRequestSchema, body, 'invalid fingerprint')
     const results = await editSection(deps, (context) =>
@@ -78,7 +81,7 @@ export function registerDeviceRoutes(
     )
     return replyWithCommandResults(reply, body, ...results)
   })
-  server.post<NamedSettingRoute>('/v1/devices/accept-jump-host', async (request, reply) => {
+  serveRoute(server, acceptJumpHostRoute, async (request, reply) => {
     const { body } = request
     const { fingerprint } = validateRequest(acceptRequestSchema, body, 'invalid fingerprint')
     const result = await editSection(deps, (context) =>
@@ -86,18 +89,14 @@ export function registerDeviceRoutes(
     )
     return replyWithCommandResults(reply, body, result)
   })
-  server.post<NamedSettingRoute>(
-    '/v1/devices/test-profile',
-    { bodyLimit: MAX_IMPORT_BYTES },
-    async ({ body }, reply) => {
-      const { profiles } = validateRequest(profileRequestSchema, body, 'invalid profile')
-      return reply.type('text/plain').send(await fetchProfileReport(deps, requireDeviceName(body), profiles))
-    },
-  )
-  server.post<NamedSettingRoute>('/v1/devices/record', async ({ body }, reply) =>
+  serveRoute(server, testProfileRoute, async ({ body }, reply) => {
+    const { profiles } = validateRequest(profileRequestSchema, body, 'invalid profile')
+    return reply.type('text/plain').send(await fetchProfileReport(deps, requireDeviceName(body), profiles))
+  })
+  serveRoute(server, recordDeviceRoute, async ({ body }, reply) =>
     reply.type('text/plain').send(await fetchRecording(deps, requireDeviceName(body))),
   )
-  server.post<NamedSettingRoute>('/v1/devices/delete', async ({ body }, reply) => {
+  serveRoute(server, deleteDeviceRoute, async ({ body }, reply) => {
     const name = requireDeviceName(body)
     await editSection(deps, (context) => deleteDevice(context, name))
     return replyWithCommandResults(reply, body, commandResults.create('device-deleted', { name }))

@@ -8,12 +8,13 @@ export function toScalarSettingCommands({
   values,
   commands,
   wire,
+  routes,
 }: ScalarSetting): AdminCommandSpecs {
   if ('byValue' in commands)
     return Object.fromEntries(
       Object.entries(commands.byValue).map(([value, { verb, summary }]) => [
         `config ts ${verb} ${commands.noun}`,
-        { summary, path: wire.setPath, body: () => wire.toRequest(value) },
+        { summary, route: routes.set, body: () => wire.toRequest(value) },
       ]),
     )
   const aliases = formerName === undefined ? {} : { aliases: { [formerName]: name } }
@@ -22,9 +23,9 @@ export function toScalarSettingCommands({
       ...aliases,
       summary: commands.set,
       examples: [`netq config ts set ${name} ${commands.example}`],
-      path: wire.setPath,
+      route: routes.set,
       body: (args) => wire.toRequest(values.find((value) => args[value])!),
     },
-    [`config ts show ${name}`]: { ...aliases, summary: commands.show, path: wire.showPath },
+    [`config ts show ${name}`]: { ...aliases, summary: commands.show, route: routes.show },
   }
 }

@@ -3,8 +3,8 @@ import { z } from 'zod'
 import type { AuditActor } from '../../../contracts/events/audit.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { Logger } from '../../../platform/log.ts'
 import { openLocalStore, replyFromLocalStore } from '../../../server/api/core/forward-to-master.ts'
 import { requireTokenScope, runTokenChange } from '../../../server/api/core/token-change.ts'
@@ -14,15 +14,8 @@ import { getAuditActor } from '../../../server/audit/request-actor.ts'
 import { readAgentHosts } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
-import {
-  APPLY_PATH,
-  type ApplyRequest,
-  type ApplyResult,
-  EXPORT_PATH,
-  formatApplyResult,
-  MAX_CONFIGURATION_BYTES,
-  TOKEN_CONFIGURATION_PATH,
-} from '../configuration.ts'
+import { type ApplyRequest, type ApplyResult, formatApplyResult } from '../configuration.ts'
+import { applyConfigurationRoute, configurationByTokenRoute, exportConfigurationRoute } from '../routes.ts'
 import { editSection } from './edit-loop.ts'
 import type { SettingsDeps } from './named-settings.ts'
 import { parseInWorker, rejectMistakes } from './parse-worker.ts'
@@ -78,7 +71,6 @@ const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
 
 /** Registers `netq export` and `netq apply`, for the CLI, the console and the REST API. */
 export function registerConfigurationRoutes(server: FastifyInstance, deps: ConfigurationDeps): void {
-  const options = { bodyLimit: 2 * MAX_CONFIGURATION_BYTES }
   const apply = (request: ApplyRequest, user: string, actor: AuditActor, isAdministrator: boolean) => {
     const author = { by: `${user} on ${deps.self}`, isAdministrator }
     return editSection(deps, (context) => applyRequest(deps, context, request, author, actor), {
@@ -86,7 +78,7 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
       maxAttempts: MAX_ATTEMPTS,
     })
   }
-  server.post(EXPORT_PATH, async ({ body }, reply) => {
+  serveRoute(server, exportConfigurationRoute, async ({ body }, reply) => {
     const { json, schema } = validateRequest(exportSchema, body, 'invalid export')
     const format = schema ? 'schema' : json ? 'json' : 'yaml'
     const result = await runTask<{ text: string }>({
@@ -98,13 +90,13 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
     const text = () => (format === 'yaml' ? result.text : `${toSafeJson(result, 2)}\n`)
     return replyFromLocalStore(deps, reply, undefined, { json: () => result, text })
   })
-  server.post<{ Body: JsonFlagRequest }>(APPLY_PATH, options, async (call, reply) => {
+  serveRoute(server, applyConfigurationRoute, async (call, reply) => {
     const { body, raw } = call
     const request = validateRequest(applySchema, body, 'invalid configuration')
     const result = await apply(request, deps.resolveUser(raw), getAuditActor(call), true)
     return body.json ? result : reply.type('text/plain').send(formatApplyResult(result))
   })
-  server.post(TOKEN_CONFIGURATION_PATH, options, async ({ body }) => {
+  serveRoute(server, configurationByTokenRoute, async ({ body }) => {
     const { request, schema, ...caller } = validateRequest(tokenCallSchema, body, 'invalid configuration')
     if (request)
       return runTokenChange(deps, 'configure', { ...caller, action: 'netq apply', request }, (user, actor) =>

@@ -4,6 +4,7 @@ import { changeSetting } from '../../../contracts/change-gate/storage.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -33,7 +34,7 @@ export interface NamedSettingRoute {
 /** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
 export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   for (const setting of NAMED_SETTINGS) {
-    server.post<NamedSettingRoute>(`/v1/${setting.key}/add`, async (request, reply) => {
+    serveRoute(server, setting.routes.add, async (request, reply) => {
       const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
       await requireProtocol(deps, setting.requiredProtocol?.(record))
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
@@ -54,13 +55,13 @@ export function registerShowAndDeleteRoutes(
   setting: NamedSettingView,
 ): void {
   const { key, codes } = setting
-  server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
+  serveRoute(server, setting.routes.delete, async (request, reply) => {
     const name = requireSettingName(request.body)
     const isDeleted = await editSection(deps, (context) => deleteRecord(context, setting, name))
     if (!isDeleted) throw new ApiError(apiErrors.create(codes.unknown, { name }))
     return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
   })
-  server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {
+  serveRoute(server, setting.routes.show, async (request, reply) => {
     const stored = await readNamedRecords(await openLocalStore(deps), setting)
     const records = setting.withBuiltins?.(stored) ?? stored
     return replyFromLocalStore(deps, reply, request.body, {
@@ -80,7 +81,7 @@ export function registerShowAndDeleteRoutes(
 export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<string, string[]>> {
   const store = await openLocalStore(deps).catch(() => undefined)
   const names: Record<string, string[]> = {}
-  for (const setting of LISTED_SETTINGS.filter(({ readAccess }) => readAccess === 'everyone')) {
+  for (const setting of LISTED_SETTINGS.filter(({ routes }) => routes.show.role === 'anyone')) {
     const records = store ? await readNamedRecords(store, setting).catch(() => []) : []
     names[setting.key] = records.map(({ name }) => name)
   }

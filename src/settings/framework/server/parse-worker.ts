@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
 import { ChannelError } from '../../../platform/channel/channel.ts'
 import { ThreadChannel } from '../../../platform/channel/thread-channel.ts'
 import { BUNDLE_DIR } from '../../../platform/install-location.ts'
@@ -30,7 +29,7 @@ let queue: Promise<unknown> = Promise.resolve()
 /** Parses the file of a request. Throws an ApiError that lists its mistakes. */
 export async function parseUpload<K extends UploadKind>(
   kind: K,
-  { file, text }: UploadFileRequest,
+  { file, text }: Readonly<Record<string, unknown>>,
 ): Promise<ParsedUpload<K>> {
   if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
   const path = typeof file === 'string' ? file : `the ${kind}`

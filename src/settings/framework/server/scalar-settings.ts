@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
 import {
   type MasterForwardDeps,
@@ -51,7 +51,7 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
   for (const setting of SCALAR_SETTINGS) {
     const { name, values, wire } = setting
     const { requireReady, fetchView = () => fetchValueView(deps, setting) } = HOOKS[name] ?? {}
-    server.post<{ Body: JsonFlagRequest }>(wire.setPath, async ({ body }, reply) => {
+    serveRoute(server, setting.routes.set, async ({ body }, reply) => {
       const value = decodeScalarValue(values, wire.toRequest, body)
       if (value === undefined) throw new ApiError(describeInvalidValue(setting))
       await requireProtocol(deps, setting.requiredProtocol)
@@ -63,7 +63,7 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
       return replyWithCommandResults(reply, body, ...results)
     })
     if (!('show' in setting.commands)) continue
-    server.post<{ Body: JsonFlagRequest }>(wire.showPath, async ({ body }, reply) =>
+    serveRoute(server, setting.routes.show, async ({ body }, reply) =>
       replyFromLocalStore(deps, reply, body, await fetchView(deps)),
     )
   }

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest, UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
@@ -10,26 +10,26 @@ import {
 import { readIntent } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'
-import { formatIntentFile, MAX_INTENT_UPLOAD_BYTES, omitStartTime } from '../schema.ts'
+import { addIntentRoute, deleteIntentRoute, showIntentRoute } from '../routes.ts'
+import { formatIntentFile, omitStartTime } from '../schema.ts'
 import { replaceIntent } from '../section.ts'
 
 const NO_INTENT = 'No intent is declared. To declare it, run: netq config ts add intent <file>\n'
 
 /** Registers the routes of `netq config ts add|show|del intent`. */
 export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  const bodyLimit = MAX_INTENT_UPLOAD_BYTES
-  server.post<{ Body: UploadFileRequest }>('/v1/intent/add', { bodyLimit }, async (request, reply) => {
+  serveRoute(server, addIntentRoute, async (request, reply) => {
     const { rules, warnings } = await parseUpload('intent', request.body ?? {})
     await editSection(deps, (context) => replaceIntent(context, rules))
     const result = commandResults.create('intent-added', { rules: rules.length })
     const warned = warnings.map((warning) => commandResults.create('intent-warning', { warning }))
     return replyWithCommandResults(reply, request.body, result, ...warned)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/intent/delete', async (request, reply) => {
+  serveRoute(server, deleteIntentRoute, async (request, reply) => {
     await editSection(deps, (context) => replaceIntent(context, []))
     return replyWithCommandResults(reply, request.body, commandResults.create('intent-deleted'))
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/intent/show', async (request, reply) => {
+  serveRoute(server, showIntentRoute, async (request, reply) => {
     const rules = await readIntent(await openLocalStore(deps))
     return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ rules: rules.map(omitStartTime) }),

@@ -1,8 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import type { AdminRoute } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
@@ -19,36 +20,32 @@ import {
   type LabelState,
   labelRequestSchemas,
 } from '../edit.ts'
+import { addLabelsRoute, deleteImportedLabelsRoute, deleteLabelsRoute, importLabelsRoute } from '../routes.ts'
 import type { StoredLabels } from '../schema.ts'
-import { MAX_STORED_LABEL_CHARS } from '../schema.ts'
 import { changeLabels } from '../section.ts'
 
 type LabelEdit = (state: LabelState) => EditedLabels
 
 /** Registers the commands that change labels. netqd answers `netq show labels`. */
 export function registerLabelRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  const register = (path: string, parse: (body: unknown) => LabelEdit) =>
-    server.post<{ Body: JsonFlagRequest }>(
-      path,
-      { bodyLimit: 2 * MAX_STORED_LABEL_CHARS },
-      async ({ body }, reply) => {
-        const edit = parse(body)
-        return replyWithCommandResults(reply, body, ...(await saveEdit(deps, edit)))
-      },
-    )
-  register('/v1/labels/add', (body) => {
+  const register = (route: AdminRoute, parse: (body: unknown) => LabelEdit) =>
+    serveRoute(server, route, async ({ body }, reply) => {
+      const edit = parse(body)
+      return replyWithCommandResults(reply, body, ...(await saveEdit(deps, edit)))
+    })
+  register(addLabelsRoute, (body) => {
     const request = validateRequest(labelRequestSchemas.add, body, 'invalid labels')
     return (state) => addLabels(state, request)
   })
-  register('/v1/labels/delete', (body) => {
+  register(deleteLabelsRoute, (body) => {
     const request = validateRequest(labelRequestSchemas.delete, body, 'invalid label keys')
     return (state) => deleteLabels(state, request)
   })
-  register('/v1/labels/import', (body) => {
+  register(importLabelsRoute, (body) => {
     const request = validateRequest(labelRequestSchemas.import, body, 'invalid labels')
     return (state) => importLabels(state, request)
   })
-  register('/v1/labels/delete-imported', () => deleteImportedLabels)
+  register(deleteImportedLabelsRoute, () => deleteImportedLabels)
 }
 
 async function saveEdit(deps: MasterForwardDeps, edit: LabelEdit): Promise<readonly CommandResult[]> {

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
@@ -11,6 +11,7 @@ import {
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
+import { setLimitRoute, showLimitsRoute } from '../routes.ts'
 import type { LimitEdit } from '../schema.ts'
 import {
   formatLimitUnit,
@@ -23,17 +24,15 @@ import {
 } from '../schema.ts'
 import { parseLimitEdit, setLimit } from '../section.ts'
 
-type SetLimitRequest = JsonFlagRequest & { name?: unknown; amount?: unknown; table?: unknown }
-
 /** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
 export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: SetLimitRequest }>('/v1/limits/set', async (request, reply) => {
+  serveRoute(server, setLimitRoute, async (request, reply) => {
     const edit = parseLimitEdit(request.body ?? {})
     await editSection(deps, (context) => setLimit(context, edit))
     const result = describeLimitEdit(edit)
     return replyWithCommandResults(reply, request.body, result)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/limits/show', async (request, reply) => {
+  serveRoute(server, showLimitsRoute, async (request, reply) => {
     const overrides = await readLimitsWithAuditDays(await openLocalStore(deps))
     const view = { json: () => toLimitsJson(overrides), text: () => formatLimits(overrides) }
     return replyFromLocalStore(deps, reply, request.body, view)

@@ -1,16 +1,18 @@
 import type { FastifyInstance } from 'fastify'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest, NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
+import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import type { NotifierApiDeps } from '../../../notifier/api.ts'
 import { describeFilterOrder, describeRule, vetRuleValue } from '../../../notifier/config/rule-report.ts'
 import { replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
+import { editNotifierRoute } from '../routes.ts'
 import { applyNotifierEdit } from './edits.ts'
 
 /** Registers the route of `netq config ts add|del notifier ...`. */
 export function registerNotifierEditRoute(server: FastifyInstance, deps: NotifierApiDeps): void {
-  server.post<{ Body: NotifierConfigEdit & JsonFlagRequest }>('/v1/notifier/edit', async ({ body }, reply) =>
-    replyWithCommandResults(reply, body, ...(await runEdit(deps, body))),
+  serveRoute(server, editNotifierRoute, async ({ body }, reply) =>
+    replyWithCommandResults(reply, body, ...(await runEdit(deps, body as NotifierConfigEdit))),
   )
 }
 

@@ -5,6 +5,7 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
@@ -15,11 +16,11 @@ import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   buildNamedRecord,
-  type NamedSettingRoute,
   registerShowAndDeleteRoutes,
   type SettingsDeps,
 } from '../../framework/server/named-settings.ts'
 import { addRecord, replaceRecord } from '../../framework/server/records.ts'
+import { siteRoutes } from '../routes.ts'
 import { type Site, type SiteAccess, siteSetting } from '../schema.ts'
 import { ALL_SITES, LOCAL_SITE, SITE_NAME_PATTERN } from '../site-query.ts'
 import { createSiteError, pinServers, requireAcceptedToken } from './verification.ts'
@@ -47,7 +48,7 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
     const sites = await readNamedRecords(await openLocalStore(deps), siteSetting)
     return { base, body, sites, previous: sites.find(({ name }) => name === base.name) }
   }
-  server.post<NamedSettingRoute>('/v1/sites/add', async (request, reply) => {
+  serveRoute(server, siteRoutes.add, async (request, reply) => {
     const { base, body, sites, previous } = await prepare(request)
     const { name } = base
     if (previous) throw new ApiError(apiErrors.create('site-taken', { name }))
@@ -61,7 +62,7 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
     await editSection(deps, (context) => addRecord<Site>(context, siteSetting, { ...base, access }))
     return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, undefined))
   })
-  server.post<NamedSettingRoute>('/v1/sites/set', async (request, reply) => {
+  serveRoute(server, siteRoutes.set, async (request, reply) => {
     const { base, body, sites, previous } = await prepare(request)
     const { name } = base
     if (!previous) throw new ApiError(apiErrors.create('no-site', { name }))

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
@@ -14,6 +14,7 @@ import { toPrintable } from '../../../text/format/table.ts'
 import { parseCertificates } from '../../../text/net/certificates.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
+import { deleteSsoRoute, setSsoRoute, showSsoRoute } from '../routes.ts'
 import { SSO_RECORD_NAME, type SsoSetting, ssoSetting } from '../schema.ts'
 import { deleteSso, setSso } from '../section.ts'
 
@@ -26,7 +27,7 @@ export const readSsoSetting = async (deps: LocalStoreDeps): Promise<SsoSetting |
 
 /** Registers the routes of `netq config ts set|del|show sso`. */
 export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSettingDeps): void {
-  server.post<{ Body: JsonFlagRequest }>('/v1/sso/set', async ({ body, raw }, reply) => {
+  serveRoute(server, setSsoRoute, async ({ body, raw }, reply) => {
     const by = `${deps.resolveUser(raw)} on ${deps.self}`
     const { setting, isReplacement } = await editSection(deps, (context) => setSso(context, body, by))
     const redirectUris = listRedirectUris(setting, deps.listServers())
@@ -36,12 +37,12 @@ export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSetti
     ]
     return replyWithCommandResults(reply, body, ...results)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/sso/delete', async ({ body }, reply) => {
+  serveRoute(server, deleteSsoRoute, async ({ body }, reply) => {
     await editSection(deps, deleteSso)
     const results = [commandResults.create('sso-deleted'), commandResults.create('sso-sessions-ended')]
     return replyWithCommandResults(reply, body, ...results)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/sso/show', async ({ body }, reply) => {
+  serveRoute(server, showSsoRoute, async ({ body }, reply) => {
     const setting = await readSsoSetting(deps)
     const sso = setting ? toSsoJson(setting, deps.listServers()) : null
     return replyFromLocalStore(deps, reply, body, { json: () => ({ sso }), text: () => formatSso(sso) })

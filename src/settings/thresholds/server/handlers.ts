@@ -4,6 +4,7 @@ import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
 import { checkHostPatterns, readAgents } from '../../../server/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
@@ -11,20 +12,17 @@ import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import {
-  type NamedSettingRoute,
-  requireSettingName,
-  type SettingsDeps,
-} from '../../framework/server/named-settings.ts'
+import { requireSettingName, type SettingsDeps } from '../../framework/server/named-settings.ts'
 import { buildCoverageWarnings } from '../coverage.ts'
 import { splitScope, thresholdRequestSchema } from '../edit.ts'
 import { OBJECT_KINDS } from '../events.ts'
+import { addThresholdRoute, deleteThresholdRoute } from '../routes.ts'
 import type { ThresholdRule } from '../schema.ts'
 import { addRule, deleteRule, updateRule } from '../section.ts'
 
 /** Registers `netq add tca` and `netq del tca`. netqd answers `netq show tca`. */
 export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  server.post('/v1/thresholds/add', async ({ body, raw }, reply) => {
+  serveRoute(server, addThresholdRoute, async ({ body, raw }, reply) => {
     const request = validateRequest(thresholdRequestSchema, body, 'invalid threshold rule')
     await requireProtocol(deps, PROTOCOL_VERSIONS.alerts)
     requireChannels(request.channels ?? [], await readIntegrationNames(await openLocalStore(deps)))
@@ -47,7 +45,7 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
       ...(rule.isActive ? await describeMatches(deps, rule).catch(() => []) : []),
     )
   })
-  server.post<NamedSettingRoute>('/v1/thresholds/delete', async ({ body }, reply) => {
+  serveRoute(server, deleteThresholdRoute, async ({ body }, reply) => {
     const name = truncatePrintable(requireSettingName(body))
     const result = await editSection(deps, (context) => deleteRule(context, name))
     return replyWithCommandResults(reply, body, result)

@@ -11,8 +11,9 @@ import { errorToProblem } from '../../../../src/contracts/messages/error-http.ts
 import { ApiError, apiErrors } from '../../../../src/contracts/messages/errors.ts'
 import { progressSteps } from '../../../../src/contracts/messages/progress.ts'
 import { EXIT_LINE_PREFIX } from '../../../../src/contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../../src/http/serve-route.ts'
 import { noteProgressStep } from '../../../../src/server/audit/response-outcome.ts'
-import { requireAdminForWrites } from '../../../../src/server/auth/authorize.ts'
+import { authorizeRoutes } from '../../../../src/server/auth/authorize.ts'
 import type { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
 import { until } from '../../../support/until.ts'
 
@@ -29,12 +30,15 @@ beforeAll(async () => {
     const problem = errorToProblem(error)
     return reply.code(problem.status).send(problem)
   })
-  // Fake routes, which the audit log knows nothing about.
-  for (const path of ['/v1/new', '/v1/new/show', '/v1/servers']) api.post(path, async () => 'done')
-  api.post('/v1/rejected', () => Promise.reject(new ApiError(apiErrors.create('host-missing'))))
-  api.post('/v1/broken', () => Promise.reject(new Error('no replica acknowledged the change')))
-  api.post('/v1/stream', async (_request, reply) => reply.type('text/plain').send(stream))
-  api.post('/v1/partly', async (_request, reply) => {
+  const serve = (path: string, handle, extra = {}) =>
+    serveRoute(api, { path, role: 'administrator', ...extra }, handle)
+  serve('/v1/new', async () => 'done')
+  serve('/v1/new/show', async () => 'done', { isReadOnly: true })
+  serve('/v1/servers', async () => 'done', { hasDryRun: true })
+  serve('/v1/rejected', () => Promise.reject(new ApiError(apiErrors.create('host-missing'))))
+  serve('/v1/broken', () => Promise.reject(new Error('no replica acknowledged the change')))
+  serve('/v1/stream', async (_request, reply) => reply.type('text/plain').send(stream))
+  serve('/v1/partly', async (_request, reply) => {
     noteProgressStep(reply, progressSteps.create('history-not-imported', { server: '10.0.0.5' }))
     return reply.type('text/plain').send(stream)
   })
@@ -44,7 +48,7 @@ beforeAll(async () => {
     identifyLocalActor: () => ({ user: 'alice', source: 'local' }),
   } as unknown as CallerResolver
   const log = { debug() {}, info() {}, warning() {}, error() {} }
-  requireAdminForWrites(api, adminServer, fakeCallers, log, {
+  authorizeRoutes(api, adminServer, fakeCallers, log, {
     record: (event) => void recorded.push(event),
     begin: async (event) => async (outcome) => void recorded.push({ ...event, ...outcome }),
   })

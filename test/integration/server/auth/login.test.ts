@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
+import { addServersRoute, rotateKeyRoute, stepDownRoute } from '../../../../src/contracts/cluster/routes.ts'
+import type { AdminRoute } from '../../../../src/contracts/protocol/route.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../src/server/auth/authorize.ts'
 import { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
@@ -219,14 +220,14 @@ it('only the session that causes a key rotation outlives it, and only that one r
   const sessions = new SessionManager(() => key)
   const log = createLog('cts-auth', 'error')
   const callers = new CallerResolver({ paths, sessions, log, peerOf: () => undefined })
-  const runAsAdmin = async (command: string) => {
+  const runAsAdmin = async (command: AdminRoute) => {
     const session = sessions.create('root', Date.now())
     sessions.grantRole(session, 'administrator')
     const request = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
-    await callers.requireConsoleRole(request, AUDIT_LOG_NAME_BY_ROUTE[command], 'administrator')
+    await callers.requireConsoleRole(request, command.auditName, 'administrator')
     return session
   }
-  const tokens = await Promise.all(['/v1/servers', '/v1/key/rotate', '/v1/step-down'].map(runAsAdmin))
+  const tokens = await Promise.all([addServersRoute, rotateKeyRoute, stepDownRoute].map(runAsAdmin))
   tokens.push(new SessionManager(() => 'first').create('root', Date.now()))
   const findUsers = () => tokens.map((token) => sessions.findUser(token, Date.now()))
   key = 'second'

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { toAdminCommands } from '../../../../src/cli/core/command.ts'
 import { runRemoteCommand } from '../../../../src/cli/core/remote-command.ts'
-import { SSO_FINISH_PATH, SSO_START_PATH } from '../../../../src/contracts/protocol/login.ts'
+import { finishSsoRoute, startSsoRoute } from '../../../../src/contracts/access/routes.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { maskArguments } from '../../../../src/server/audit/mask-arguments.ts'
 import { addEntraAppId, checkProvider } from '../../../../src/server/auth/sso/provider.ts'
@@ -37,12 +37,12 @@ async function setUp(options: object = {}) {
   const [first, second] = [1, 2].map(() =>
     startLoginServer(resolvePaths('/nonexistent'), async () => store.setting),
   )
-  const start = (request: object = {}) => first.post(SSO_START_PATH, { origin: ORIGIN, ...request })
+  const start = (request: object = {}) => first.post(startSsoRoute.path, { origin: ORIGIN, ...request })
   const authorize = async (request?: object) => {
     const { url, pending } = await start(request)
     return { pending, query: provider.authorize(url) }
   }
-  const finish = (callback: object) => second.post(SSO_FINISH_PATH, callback)
+  const finish = (callback: object) => second.post(finishSsoRoute.path, callback)
   const logIn = async (request?: object) => finish(await authorize(request))
   return { provider, store, first, second, start, authorize, finish, logIn }
 }
@@ -197,7 +197,7 @@ describe('a login', () => {
     expect(provider.tokenRequests).toEqual([])
     expect(await finish(mine)).toMatchObject({ ok: true })
     expect(await finish(mine)).toEqual(invalid)
-    expect(await first.post(SSO_FINISH_PATH, mine)).toEqual(refusal(/invalid_grant/))
+    expect(await first.post(finishSsoRoute.path, mine)).toEqual(refusal(/invalid_grant/))
     advanceClock(601_000)
     expect(await finish(other)).toEqual(invalid)
   })
@@ -277,7 +277,7 @@ describe('a login', () => {
     const starts = Array.from({ length: 16 }, () => start())
     await expect.poll(() => waiting.length, { timeout: 60_000 }).toBe(16)
     delete provider.overrides[DISCOVERY_PATH]
-    expect(await first.post(SSO_FINISH_PATH, callback)).toMatchObject({ ok: true, user: 'sso:alice' })
+    expect(await first.post(finishSsoRoute.path, callback)).toMatchObject({ ok: true, user: 'sso:alice' })
     for (const response of waiting) response.destroy()
     await Promise.all(starts)
   })

@@ -7,16 +7,14 @@ import { fastify } from 'fastify'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { isOnMisplacedServer } from '../../../../src/agent/identity/misplaced-server.ts'
 import { loadLocalServer } from '../../../../src/app/cts-auth/local-server.ts'
+import { renewIdentityRoute } from '../../../../src/contracts/cluster/routes.ts'
 import { HEALTH_PORT } from '../../../../src/contracts/protocol/local-api.ts'
 import { createSystemdNotifier } from '../../../../src/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../../src/platform/daemon/shutdown-hooks.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
 import type { Logger } from '../../../../src/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
-import {
-  RENEW_IDENTITY_PATH,
-  registerRenewIdentityRoute,
-} from '../../../../src/server/api/cluster/renew-identity.ts'
+import { registerRenewIdentityRoute } from '../../../../src/server/api/cluster/renew-identity.ts'
 import { AddressChangeDetector } from '../../../../src/server/peers/address-change.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -94,7 +92,7 @@ describe('renew identity', () => {
       restart() {},
     })
     const payload = { yes: true, json: true }
-    const { body } = await api.inject({ method: 'POST', url: RENEW_IDENTITY_PATH, payload })
+    const { body } = await api.inject({ method: 'POST', url: renewIdentityRoute.path, payload })
     return {
       code: /data-still-needed|identity-renewed/.exec(body)?.[0],
       isKept: existsSync(paths.identityKey),

@@ -6,7 +6,10 @@ import { configurationCommands } from '../../../../src/cli/commands/configuratio
 import { formatAuditAction } from '../../../../src/contracts/events/audit.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { AuditRecorder } from '../../../../src/server/audit/recorder.ts'
-import { APPLY_PATH, TOKEN_CONFIGURATION_PATH } from '../../../../src/settings/framework/configuration.ts'
+import {
+  applyConfigurationRoute,
+  configurationByTokenRoute,
+} from '../../../../src/settings/framework/routes.ts'
 import { registerConfigurationRoutes } from '../../../../src/settings/framework/server/apply.ts'
 import { readAuditLog } from '../../../../src/store/read/audit-log.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
@@ -40,7 +43,11 @@ async function listChanges(user: string): Promise<string[]> {
 test("audits a token's changes, also unconfirmed ones, but not those of a dry run", async () => {
   const token = (await store.netq('add api-token ci scope configure')).out.trim()
   const send = (request: object) =>
-    server.inject({ method: 'POST', url: TOKEN_CONFIGURATION_PATH, body: { token, address: '::1', request } })
+    server.inject({
+      method: 'POST',
+      url: configurationByTokenRoute.path,
+      body: { token, address: '::1', request },
+    })
   const text = 'labels: {a: {b: c}, d: {e: f}}'
   await send({ text, dryRun: true })
   expect(await listChanges('ci')).toEqual([])
@@ -68,7 +75,11 @@ test('names the file to which a link leads', async () => {
   const file = join(directory, 'f.yml')
   writeFileSync(file, `credentials: {a: {type: snmp-v2c, community: '\${file:harmless}'}}`)
   const body = configurationCommands['apply <file> [dry-run] [prune]'].body({ file, 'dry-run': true })
-  const response = await server.inject({ method: 'POST', url: APPLY_PATH, body: { ...body, json: true } })
+  const response = await server.inject({
+    method: 'POST',
+    url: applyConfigurationRoute.path,
+    body: { ...body, json: true },
+  })
   expect(response.json().sources).toEqual([
     { kind: 'file', name: join(directory, 'private'), objects: ['credentials a'] },
   ])

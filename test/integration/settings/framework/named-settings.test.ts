@@ -2,7 +2,6 @@ import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { errorToProblem } from '../../../../src/contracts/messages/error-http.ts'
 import { SETTING_WRITE_RPCS } from '../../../../src/contracts/protocol/setting-writes.ts'
-import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../src/server/auth/authorize.ts'
 import { NAMED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import {
   listSettingNames,
@@ -10,6 +9,7 @@ import {
   type SettingsDeps,
 } from '../../../../src/settings/framework/server/named-settings.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
+import { listPrivilegedRoutes } from '../../../support/access-table.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const NOW_MS = 1_800_000_000_000
@@ -123,7 +123,7 @@ test.each(cases)(
     expect(forwarded.at(-1)).toEqual({ do: del, name: 'first' })
     expect(await store.admin.exists(hash)).toBe(0)
     expect((await post(`/v1/${key}/delete`, request)).json().code).toBe(unknown)
-    expect(Object.keys(AUDIT_LOG_NAME_BY_ROUTE)).toEqual(
+    expect(listPrivilegedRoutes().map(({ path }) => path)).toEqual(
       expect.arrayContaining([`/v1/${key}/add`, `/v1/${key}/delete`]),
     )
   },

@@ -4,7 +4,7 @@ import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { errorToProblem } from '../../../../src/contracts/messages/error-http.ts'
 import { SETTING_WRITE_RPCS } from '../../../../src/contracts/protocol/setting-writes.ts'
 import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
-import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../src/server/auth/authorize.ts'
+import { SCALAR_SETTINGS } from '../../../../src/settings/framework/scalar-settings.ts'
 import { registerScalarSettingRoutes } from '../../../../src/settings/framework/server/scalar-settings.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
@@ -132,7 +132,7 @@ it.each(RELEASED)(
       expect(await store.admin.hget(store.secrets.prefix + hash, field)).toBe(value)
     }
     expect((await post(path, { mode: 'other', on: 'true' })).json().code).toBe(invalid)
-    expect(AUDIT_LOG_NAME_BY_ROUTE[path]).toBe(
+    expect(SCALAR_SETTINGS.find(({ routes }) => routes.set.path === path).routes.set.auditName).toBe(
       `netq ${usage.replace(/ \(.*/, '').replace(/add|del/, 'add|del')}`,
     )
   },

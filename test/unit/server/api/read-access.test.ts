@@ -3,7 +3,7 @@ import type { ServerReport } from '../../../../src/contracts/cluster/server-repo
 import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { createAdminApi } from '../../../../src/server/api/routes.ts'
+import { createAdminApi } from '../../../../src/server/api/admin-server.ts'
 import { registerScalarSettingRoutes } from '../../../../src/settings/framework/server/scalar-settings.ts'
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
 import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/contracts/messages/problem.ts'
-import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/routes.ts'
+import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/admin-server.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
 const log = { error: vi.fn<(message: string) => void>() }

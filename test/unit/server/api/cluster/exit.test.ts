@@ -10,11 +10,11 @@ import { EXIT_STATUS } from '../../../../../src/contracts/messages/exit-status.t
 import { type EmitProgress, progressSteps } from '../../../../../src/contracts/messages/progress.ts'
 import { unreachableReasons } from '../../../../../src/contracts/messages/unreachable-reasons.ts'
 import { EXIT_LINE_PREFIX } from '../../../../../src/contracts/protocol/local-api.ts'
+import { type AdminApiDeps, createAdminApi } from '../../../../../src/server/api/admin-server.ts'
 import { cancelPendingChanges } from '../../../../../src/server/api/cluster/cancel-changes.ts'
 import { resetClusterSentinels } from '../../../../../src/server/api/cluster/reset-cluster.ts'
 import { stepDownAsMaster } from '../../../../../src/server/api/cluster/step-down.ts'
 import { ProgressReporter } from '../../../../../src/server/api/core/progress.ts'
-import { type AdminApiDeps, createAdminApi } from '../../../../../src/server/api/routes.ts'
 import {
   A,
   asMaster,

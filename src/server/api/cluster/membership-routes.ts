@@ -1,0 +1,130 @@
+import type { FastifyInstance, FastifyReply } from 'fastify'
+import { validateServerList } from '../../../config/server-list-validation.ts'
+import {
+  addServersRoute,
+  cancelChangesRoute,
+  deleteServersRoute,
+  joinLineRoute,
+  repairDataRoute,
+  resetClusterRoute,
+  rotateKeyRoute,
+  stepDownRoute,
+  trustServerRoute,
+} from '../../../contracts/cluster/routes.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { MAX_JOIN_LINE_MS } from '../../../contracts/protocol/server-join.ts'
+import type { Logger } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
+import { isConfirmed, serveCommand } from '../core/stream-steps.ts'
+import { applyServerList, type ServerListChange, waitForPendingLeave } from './add-server.ts'
+import { cancelPendingChanges } from './cancel-changes.ts'
+import { disableHa } from './disable-ha.ts'
+import { enterListWithLines, prepareSingleLine } from './join-lines.ts'
+import { repairDamagedData } from './repair-data.ts'
+import { resetClusterSentinels } from './reset-cluster.ts'
+import { rotateClusterKey } from './rotate-key.ts'
+import { stepDownAsMaster } from './step-down.ts'
+import { parseTrustRequest, trustServer } from './trust-server.ts'
+
+export interface MembershipDeps extends AdminCommandDeps {
+  /** The address that this server is using. Undefined until it has one. */
+  readonly address: string | undefined
+  readonly paths: InstallPaths
+  readonly log: Logger
+  /** Returns the local addresses by which a server list may refer to this server. */
+  ownAddresses(): readonly string[]
+  /** Exits, so that cts-auth is restarted with a different address. */
+  restart(reason: string): void
+  renewSentinel(master: string, epoch: number): Promise<void>
+  acceptDataLoss(): Promise<string | undefined>
+}
+
+/** Registers the commands that form, change and repair the cluster. */
+export function registerMembershipRoutes(server: FastifyInstance, deps: MembershipDeps): void {
+  const { log } = deps
+  serveCommand(server, log, addServersRoute, async ({ input, body }, reply) => {
+    const change = await enterServerList(deps, { ...input, dryRun: Boolean(body.dryRun) }, reply)
+    return (emit, isConnected) => applyServerList(deps, change, emit, isConnected)
+  })
+  serveCommand(server, log, joinLineRoute, async ({ input: { addresses, forMs } }, reply) => {
+    if (forMs > MAX_JOIN_LINE_MS) throw new ApiError(apiErrors.create('join-line-too-long'))
+    if (addresses.length === 1) return prepareSingleLine(deps, addresses[0]!, forMs)
+    return enterListWithLines(deps, await enterServerList(deps, { addresses }, reply), forMs)
+  })
+  serveCommand(server, log, trustServerRoute, ({ input }) => {
+    const target = parseTrustRequest(deps, input)
+    return (emit) => trustServer(deps, target, emit)
+  })
+  serveCommand(
+    server,
+    log,
+    deleteServersRoute,
+    (request) => (emit, isConnected) => disableHa(deps, isConfirmed(request), emit, isConnected),
+  )
+  serveCommand(
+    server,
+    log,
+    resetClusterRoute,
+    (request) => (emit) => resetClusterSentinels(deps, isConfirmed(request), emit),
+  )
+  serveCommand(
+    server,
+    log,
+    repairDataRoute,
+    (request) => (emit) => repairDamagedData(deps, isConfirmed(request), emit),
+  )
+  serveCommand(server, log, cancelChangesRoute, () => (emit) => cancelPendingChanges(deps, emit))
+  serveCommand(server, log, rotateKeyRoute, () => (emit) => rotateClusterKey(deps, emit))
+  serveCommand(server, log, stepDownRoute, () => (emit) => stepDownAsMaster(deps, emit))
+}
+
+interface ServerListRequest {
+  /** As typed. */
+  readonly addresses: readonly string[]
+  readonly dryRun?: boolean
+}
+
+/** Accepts a server list. If it gives this server another address, restarts cts-auth, and the client retries. */
+async function enterServerList(
+  deps: MembershipDeps,
+  request: ServerListRequest,
+  reply: FastifyReply,
+): Promise<ServerListChange> {
+  await waitForPendingLeave(deps)
+  const change = acceptServerList(deps, request)
+  if (change.kind === 'formation' && change.self !== deps.address) {
+    const reason = `this server is changing its address to ${change.self}`
+    reply.raw.once('close', () => deps.restart(reason))
+    throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
+  }
+  return change
+}
+
+/** Validates a server list and, if no cluster is formed yet, saves it. If it throws, nothing was changed. */
+function acceptServerList(
+  { address, ownAddresses, state, controller }: MembershipDeps,
+  request: ServerListRequest,
+): ServerListChange {
+  const valid = validateServerList(request.addresses)
+  if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
+  const order = valid.addresses
+  const desired = state.desired
+  const localAddresses = desired?.formed && address !== undefined ? [address] : ownAddresses()
+  const localAddress = order.find((ip) => localAddresses.includes(ip))
+  if (localAddress === undefined)
+    throw new ApiError(apiErrors.create('not-this-server', { order, own: localAddresses }))
+  if (!desired?.formed) {
+    if (request.dryRun) return { kind: 'plan', order }
+    state.setDesired({ order, clusterId: '', generation: 0, formed: false })
+    controller.wakeUp()
+    return { kind: 'formation', order, self: localAddress }
+  }
+  if (desired.order.join(' ') === order.join(' ')) return { kind: 'same', order }
+  const added = order.filter((ip) => !desired.order.includes(ip))
+  if (added.length > 1) throw new ApiError(apiErrors.create('several-new', { added, order: desired.order }))
+  if (added[0] !== undefined && order[0] === added[0])
+    throw new ApiError(apiErrors.create('new-first', { server: added[0] }))
+  if (request.dryRun) return { kind: 'plan', order }
+  return { kind: 'change', request: { order, base: desired.generation }, from: desired.order }
+}

@@ -1,0 +1,3 @@
+import { defineRecordRoutes } from '../framework/routes.ts'
+
+export const backupRecipientRoutes = defineRecordRoutes('recipients', 'backup-recipient')

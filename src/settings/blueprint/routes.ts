@@ -1,0 +1,18 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
+
+/** The body is an UploadFileRequest. */
+export const addBlueprintRoute = {
+  path: '/v1/blueprint/add',
+  role: 'administrator',
+  auditName: 'netq config ts add blueprint',
+  maxBodyBytes: MAX_BLUEPRINT_UPLOAD_BYTES,
+} satisfies AdminRoute
+
+export const deleteBlueprintRoute = {
+  path: '/v1/blueprint/delete',
+  role: 'administrator',
+  auditName: 'netq config ts del blueprint',
+} satisfies AdminRoute
+
+export const showBlueprintRoute = { path: '/v1/blueprint/show', role: 'anyone' } satisfies AdminRoute

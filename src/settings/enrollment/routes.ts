@@ -1,0 +1,30 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
+
+export const addEnrollmentTokenRoute = {
+  path: '/v1/enrolment/tokens/add',
+  role: 'administrator',
+  auditName: 'netq config ts add enrollment-token',
+} satisfies AdminRoute
+
+export const deleteEnrollmentTokenRoute = {
+  path: '/v1/enrolment/tokens/delete',
+  role: 'administrator',
+  auditName: 'netq config ts del enrollment-token',
+} satisfies AdminRoute
+
+/** `hostname` may be a pattern. `fingerprint` is that of the agent's secret. */
+export const acceptAgentRoute = {
+  path: '/v1/enrolment/accept',
+  role: 'administrator',
+  auditName: 'netq config ts accept agent',
+  schema: (z) => z.object({ hostname: z.string().min(1), fingerprint: z.unknown().optional() }),
+  invalid: { code: 'host-missing', facts: {} },
+} satisfies AdminRoute
+
+export const revokeAgentRoute = {
+  path: '/v1/enrolment/revoke',
+  role: 'administrator',
+  auditName: 'netq config ts revoke agent',
+  schema: (z) => z.object({ hostname: z.string().min(1).max(253) }),
+  invalid: { code: 'host-missing', facts: {} },
+} satisfies AdminRoute

@@ -1,0 +1,18 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import { MAX_INTENT_UPLOAD_BYTES } from './schema.ts'
+
+/** The body is an UploadFileRequest. */
+export const addIntentRoute = {
+  path: '/v1/intent/add',
+  role: 'administrator',
+  auditName: 'netq config ts add intent',
+  maxBodyBytes: MAX_INTENT_UPLOAD_BYTES,
+} satisfies AdminRoute
+
+export const deleteIntentRoute = {
+  path: '/v1/intent/delete',
+  role: 'administrator',
+  auditName: 'netq config ts del intent',
+} satisfies AdminRoute
+
+export const showIntentRoute = { path: '/v1/intent/show', role: 'anyone' } satisfies AdminRoute

@@ -1,0 +1,9 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
+
+export const setLimitRoute = {
+  path: '/v1/limits/set',
+  role: 'administrator',
+  auditName: 'netq config ts set limit',
+} satisfies AdminRoute
+
+export const showLimitsRoute = { path: '/v1/limits/show', role: 'anyone' } satisfies AdminRoute

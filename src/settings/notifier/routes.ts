@@ -1,0 +1,9 @@
+import type { AdminRoute } from '../../contracts/protocol/route.ts'
+
+/** The body is a NotifierConfigEdit. */
+export const editNotifierRoute = {
+  path: '/v1/notifier/edit',
+  role: 'administrator',
+  auditName: 'netq config ts add|del notifier',
+  selectAuditName: (body) => `netq config ts ${String(body.do).startsWith('del') ? 'del' : 'add'} notifier`,
+} satisfies AdminRoute

@@ -1,0 +1,3 @@
+import { defineRecordRoutes } from '../framework/routes.ts'
+
+export const validationRoutes = defineRecordRoutes('validations', 'validation')
