@@ -7,7 +7,7 @@ import { formatSiUnits } from '../../text/format/units.ts'
 export interface Destination
   extends Pick<
     RequestOptions,
-    'host' | 'port' | 'socketPath' | 'protocol' | 'hostname' | 'auth' | 'agent' | 'createConnection'
+    'host' | 'port' | 'defaultPort' | 'protocol' | 'hostname' | 'auth' | 'agent' | 'createConnection'
   > {
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>

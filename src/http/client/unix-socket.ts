@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import { connect } from 'node:net'
 import { errorMessage } from '../../platform/log.ts'
 import { type HttpRequest, sendRequest } from './request.ts'
 
@@ -21,7 +22,9 @@ export async function sendToUnixSocket(
   request: HttpRequest,
 ): Promise<UnixSocketResponse> {
   try {
-    const response = await sendRequest({ socketPath }, request)
+    // Without an agent, a request takes less CPU. The default port keeps `:80` out of the Host header.
+    const destination = { createConnection: () => connect({ path: socketPath }), defaultPort: 80 }
+    const response = await sendRequest(destination, request)
     return { status: response.statusCode!, headers: response.headers, body: explainInterruption(response) }
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
