@@ -36,6 +36,13 @@ const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
       isMerged: true,
     },
   ],
+  'handlers.ts': [
+    {
+      name: 'settingHandlers',
+      file: 'server/handlers.ts',
+      pattern: /^export function (register\w+Routes)\(/gm,
+    },
+  ],
   'commands.ts': [
     { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],

@@ -31,19 +31,11 @@ import type { BackupMonitor } from '../../server/backup/trigger-and-monitor.ts'
 import { checkClusterHealth } from '../../server/health/cluster-check.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
 import type { HttpsCertificateManager } from '../../server/pki/https-certificate-manager.ts'
-import { registerAuditSyslogRoutes } from '../../settings/audit-syslog/server/handlers.ts'
-import { registerBlueprintRoutes } from '../../settings/blueprint/server/handlers.ts'
 import { CustomCheckPublisher, registerCustomCheckRoute } from '../../settings/custom-checks/section.ts'
-import { registerDeviceRoutes } from '../../settings/devices/server/handlers.ts'
 import { registerConfigurationRoutes } from '../../settings/framework/server/apply.ts'
 import { registerNamedSettingRoutes } from '../../settings/framework/server/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../settings/framework/server/scalar-settings.ts'
-import { registerIntentRoutes } from '../../settings/intent/server/handlers.ts'
-import { registerLabelRoutes } from '../../settings/labels/server/handlers.ts'
-import { registerLimitRoutes } from '../../settings/limits/server/handlers.ts'
-import { registerSiteRoutes } from '../../settings/sites/server/handlers.ts'
-import { registerSsoSettingRoutes } from '../../settings/sso/server/handlers.ts'
-import { registerThresholdRoutes } from '../../settings/thresholds/server/handlers.ts'
+import { settingHandlers } from '../../settings/generated/handlers.ts'
 import type { ControlLoop } from './control-loop.ts'
 import { type HealthSources, readAgentSummary } from './health.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
@@ -153,23 +145,18 @@ function registerSettingsRoutes(
   const resolveUser = callers.resolveUser.bind(callers)
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
-  registerSiteRoutes(api, settingsDeps)
-  registerThresholdRoutes(api, settingsDeps)
-  registerLabelRoutes(api, settingsDeps)
-  registerDeviceRoutes(api, { ...settingsDeps, paths, log })
+  const handlerDeps = { ...settingsDeps, paths, log, listServers: () => listServers(control) }
+  for (const registerRoutes of settingHandlers) registerRoutes(api, handlerDeps)
   const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())
   const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCustomCheckRoute(api, settingsDeps, customChecks)
-  registerBlueprintRoutes(api, settingsDeps)
-  registerIntentRoutes(api, settingsDeps)
   registerConfigurationRoutes(api, { ...settingsDeps, audit, log })
   registerEnrollmentRoutes(api, settingsDeps)
   registerNodeSetupRoutes(api, { ...settingsDeps, paths, address: control.addresses.address })
   registerAgentLoginRoutes(api, settingsDeps)
-  registerLimitRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
   registerAcknowledgmentRoutes(api, { ...settingsDeps, paths, log, audit, resolvePerson })
@@ -181,8 +168,6 @@ function registerSettingsRoutes(
     windows: notifier.changeWindows,
   })
   registerBaselineRoutes(api, { ...settingsDeps, paths, log })
-  registerAuditSyslogRoutes(api, settingsDeps)
-  registerSsoSettingRoutes(api, { ...settingsDeps, listServers: () => listServers(control) })
   return { tokenUse, customChecks }
 }
 

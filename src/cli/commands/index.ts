@@ -1,6 +1,7 @@
 import { checkSpecs, toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../contracts/queries/specs.ts'
 import { PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
+import { configurationCommands } from '../../settings/framework/cli/configuration-commands.ts'
 import { toScalarSettingCommands } from '../../settings/framework/cli/scalar-commands.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 import { settingCommands } from '../../settings/generated/commands.ts'
@@ -18,8 +19,8 @@ import { baselineCommands } from './baseline.ts'
 import { certificateCommands } from './certificate.ts'
 import { changeGateCommands } from './change-gate.ts'
 import { clusterCommands } from './cluster.ts'
-import { configurationCommands } from './configuration.ts'
 import { toQueryRequest } from './query-request.ts'
+import { setupLineCommands } from './setup-lines.ts'
 
 /** Builds the list of all commands, in help order. */
 export function buildCommands(tables: readonly Table[]): CliCommand[] {
@@ -53,6 +54,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
   ...[
     clusterCommands,
+    setupLineCommands,
     configurationCommands,
     ...settingCommands,
     ...SCALAR_SETTINGS.map(toScalarSettingCommands),

@@ -12,6 +12,7 @@ import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
 import { parseDuration, parseEndTime } from '../../text/parse/time.ts'
+import { applyConfigurationRoute } from '../framework/routes.ts'
 import { editNotifierRoute } from './routes.ts'
 
 const ADD = 'config ts add notifier'
@@ -213,6 +214,12 @@ export const notifierCommands: AdminCommandSpecs = {
     summary: 'Delete an integration, a filter or a silence',
     values: { name: { description: EXISTING_NAME_HELP, completeFrom: 'chosen' } },
     ...edit((args) => ({ do: 'del', what: findChoice(args, DELETABLE_KINDS)!, name: String(args.name) })),
+  },
+  'del channel <integration>': {
+    summary: 'Delete a notification channel of any type',
+    values: { integration: { description: 'name of the channel', completeFrom: 'integrations' } },
+    route: applyConfigurationRoute,
+    body: ({ integration }) => ({ do: 'delete', what: 'channels', name: integration }),
   },
   'config ts show notifier': {
     summary: 'Show the integrations and their delivery status, the filters and the silences',

@@ -25,7 +25,7 @@ const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'flows', 'che
  * cts-auth, `cli` only in the CLI, and `shared` anywhere, without I/O.
  */
 function findSettingsRole(file: string): string {
-  if (/\/(server\/|sections?\.ts$)/.test(file)) return 'server'
+  if (/\/(server\/|(sections?|handlers)\.ts$)/.test(file)) return 'server'
   return /\/(cli\/|commands\.ts$)/.test(file) ? 'cli' : 'shared'
 }
 

@@ -22,17 +22,11 @@ import { registerSsoLoginRoutes } from '../../../src/server/auth/sso/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
-import { registerAuditSyslogRoutes } from '../../../src/settings/audit-syslog/server/handlers.ts'
-import { registerBlueprintRoutes } from '../../../src/settings/blueprint/server/handlers.ts'
 import { registerCustomCheckRoute } from '../../../src/settings/custom-checks/section.ts'
-import { registerDeviceRoutes } from '../../../src/settings/devices/server/handlers.ts'
 import { registerNamedSettingRoutes } from '../../../src/settings/framework/server/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../../src/settings/framework/server/scalar-settings.ts'
-import { registerIntentRoutes } from '../../../src/settings/intent/server/handlers.ts'
-import { registerLimitRoutes } from '../../../src/settings/limits/server/handlers.ts'
+import { settingHandlers } from '../../../src/settings/generated/handlers.ts'
 import { registerNotifierEditRoute } from '../../../src/settings/notifier/server/handlers.ts'
-import { registerSiteRoutes } from '../../../src/settings/sites/server/handlers.ts'
-import { registerSsoSettingRoutes } from '../../../src/settings/sso/server/handlers.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { formatBackupChainName } from '../../../src/store/history-backup-layout.ts'
 import { healthSnapshot, master } from '../../support/server/health/snapshots.ts'
@@ -104,18 +98,12 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
   for (const addRoutes of [
     ...modules,
+    ...settingHandlers,
     registerNotifierEditRoute,
     registerSilenceRoutes,
     registerChangeGateRoutes,
-    registerIntentRoutes,
-    registerBlueprintRoutes,
-    registerSiteRoutes,
-    registerDeviceRoutes,
-    registerLimitRoutes,
     registerScalarSettingRoutes,
     registerAcknowledgmentRoutes,
-    registerAuditSyslogRoutes,
-    registerSsoSettingRoutes,
     registerSsoLoginRoutes,
     registerRenewIdentityRoute,
   ])

@@ -1,18 +1,11 @@
 import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { attempt } from '../../attempt.ts'
-import { installLineRoute } from '../../contracts/access/routes.ts'
-import { joinLineRoute } from '../../contracts/cluster/routes.ts'
-import {
-  type ApplyRequest,
-  MAX_CONFIGURATION_BYTES,
-  SECRET_REFERENCE_PATTERN,
-} from '../../settings/framework/configuration.ts'
-import { applyConfigurationRoute, exportConfigurationRoute } from '../../settings/framework/routes.ts'
-import { parseDuration } from '../../text/parse/time.ts'
-import type { AdminCommandSpecs } from '../core/command.ts'
-import { readKeyFile } from '../core/key-files.ts'
-import { readUpload } from '../core/user-files.ts'
+import { attempt } from '../../../attempt.ts'
+import type { AdminCommandSpecs } from '../../../cli/core/command.ts'
+import { readKeyFile } from '../../../cli/core/key-files.ts'
+import { readUpload } from '../../../cli/core/user-files.ts'
+import { type ApplyRequest, MAX_CONFIGURATION_BYTES, SECRET_REFERENCE_PATTERN } from '../configuration.ts'
+import { applyConfigurationRoute, exportConfigurationRoute } from '../routes.ts'
 
 /** Reads the secrets with the user's own rights. A variable that is not set leaves the stored secret. */
 function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 'secrets' | 'paths'> {
@@ -36,36 +29,6 @@ function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 
 }
 
 export const configurationCommands: AdminCommandSpecs = {
-  'setup node [address <ip>] [expires <span>]': {
-    summary: 'Print the line that installs, enrolls and upgrades the agent of a node',
-    values: {
-      ip: 'address at which the nodes reach this server',
-      span: 'lifetime of its token (default: 1d)',
-    },
-    route: installLineRoute,
-    body: ({ ip, span }) => ({ address: ip, forMs: span && parseDuration(String(span)) }),
-  },
-  'setup join <address>... [expires <span>]': {
-    displayUsage: [
-      'setup join <ip-master> <ip-replica> <ip-replica> [expires <span>]',
-      'setup join <ip-reinstalled> [expires <span>]',
-    ],
-    summary:
-      'Grow to three servers or replace one, and print the line that installs and joins each new server',
-    values: {
-      address: {
-        description: 'the new server list, or one server of the present one',
-        completeFrom: 'servers',
-      },
-      span: 'lifetime of the lines (default and maximum: 1h)',
-    },
-    examples: ['netq setup join 10.0.0.5 10.0.0.6 10.0.0.7'],
-    route: joinLineRoute,
-    body: ({ address, span }) => ({
-      addresses: String(address).split(' '),
-      forMs: span && parseDuration(String(span)),
-    }),
-  },
   'export [schema]': {
     summary:
       'Print the labels, intent, devices, thresholds, channels, filters and settings as one file, or its JSON Schema',
@@ -88,11 +51,5 @@ export const configurationCommands: AdminCommandSpecs = {
         prune,
       }
     },
-  },
-  'del channel <integration>': {
-    summary: 'Delete a notification channel of any type',
-    values: { integration: { description: 'name of the channel', completeFrom: 'integrations' } },
-    route: applyConfigurationRoute,
-    body: ({ integration }) => ({ do: 'delete', what: 'channels', name: integration }),
   },
 }
