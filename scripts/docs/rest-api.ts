@@ -165,7 +165,9 @@ export function renderRestApiPage(): string {
     prose(`${paths[CONFIGURATION_PATH]!.post!.description} Every write accepts \`dry-run=true\`, and lists its
       \`changes\`. See [Configuration as a file](../operations/configuration-file.md).`),
     `### GET ${CONFIGURATION_PATH}`,
-    prose('Command: `netq export json`.'),
+    prose(
+      'Command: `netq export json`. It omits the suppressions, validations and blueprint, which a token cannot change either.',
+    ),
     `### GET ${CONFIGURATION_SCHEMA_PATH}`,
     prose('Command: `netq export schema`.'),
     `### POST ${CONFIGURATION_PATH}`,

@@ -43,6 +43,7 @@ const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
       pattern: /^export function (register\w+Routes)\(/gm,
     },
   ],
+  'sections.ts': [{ name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm }],
   'commands.ts': [
     { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],

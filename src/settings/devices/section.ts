@@ -23,6 +23,8 @@ import { parseDeviceFingerprint } from './fingerprint.ts'
 import type { HeldDevice } from './held-device.ts'
 import { findLoginType, LOGIN_TYPES } from './login-types.ts'
 import { parseLogin, readLoginValue } from './parse-login.ts'
+import type { Profile, StoredProfile } from './profile.ts'
+import { MAX_PROFILES, profileSchema } from './profile.ts'
 import {
   DEVICE_NAME_PATTERN,
   type Device,
@@ -276,4 +278,28 @@ function writeDevices(context: PlanContext): FunctionCall[] {
     .filter((name) => !after(devicesSection).has(name))
     .map((name): FunctionCall => ['netq_del_device', name])
   return [...credentials, ...devices, ...deletions]
+}
+
+export const profilesSection: Section<Profile> = {
+  key: 'profiles',
+  noun: 'profile',
+  summary: "Where a make's MIBs have its sensors, CPU, memory, BGP sessions and neighbors.",
+  hash: 'profiles',
+  schema: z.record(objectNameSchema, profileSchema),
+  maxObjects: MAX_PROFILES,
+  read: (profiles) => mapObjects(parseRecords<StoredProfile>(profiles), ({ profile }) => profile),
+  listProblems: ({ isAdministrator, listChanged, after }) =>
+    listChanged(profilesSection)
+      .filter((name) => !isAdministrator && after(profilesSection).has(name))
+      .map(
+        (name): Problem => [
+          name,
+          "a profile can read a device's secrets, so an API token cannot change it. Use: netq apply",
+        ],
+      ),
+  write: ({ listChanged, after, now, by }) =>
+    listChanged(profilesSection).map((name) => {
+      const profile = after(profilesSection).get(name)
+      return toRecordCall('profiles', name, profile && { name, created: now, by, profile })
+    }),
 }

@@ -44,7 +44,7 @@ export type Problem = readonly [name: string, problem: string]
 
 /**
  * Declares one kind of object. Its part of `netq export`, `netq apply`, the JSON Schema, the REST API and
- * the console's forms derives from this, once sections.ts lists it.
+ * the console's forms derives from this, if a setting's section.ts exports it.
  */
 export interface Section<T = unknown> {
   readonly key: string

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
+import { listRestoreItems } from '../../../../src/settings/framework/restore-rules.ts'
+import { SECTIONS } from '../../../../src/settings/framework/server/sections.ts'
 
 const source = resolve(import.meta.dirname, '../../../../src')
 const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
@@ -39,4 +41,11 @@ it('other code sends the master only what is no setting', () => {
     'logins',
     'tokenUse',
   ])
+})
+
+it.each(SECTIONS)('a restore takes the section $key from a backup', ({ hash, fields = [undefined] }) => {
+  for (const field of fields)
+    expect(listRestoreItems().find((item) => item.key === `c:${hash}` && item.field === field)?.rule).toBe(
+      'adopt',
+    )
 })
