@@ -1,12 +1,13 @@
 import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import { uploadRequest } from '../framework/routes.ts'
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
 
-/** The body is an UploadFileRequest. */
 export const addBlueprintRoute = {
   path: '/v1/blueprint/add',
   role: 'administrator',
   auditName: 'netq config ts add blueprint',
   maxBodyBytes: MAX_BLUEPRINT_UPLOAD_BYTES,
+  ...uploadRequest,
 } satisfies AdminRoute
 
 export const deleteBlueprintRoute = {

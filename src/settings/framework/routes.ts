@@ -1,11 +1,44 @@
-import type { AdminRoute, RouteRole } from '../../contracts/protocol/route.ts'
+import type { ZodType } from 'zod'
+import type { AdminRoute, Route, RouteRole, Zod } from '../../contracts/protocol/route.ts'
+import type { ApplyRequest } from './configuration.ts'
 import { MAX_CONFIGURATION_BYTES } from './configuration.ts'
+
+const MAX_SECRETS = 10_000
+
+/** Either a file, or one object of the section `what`. */
+function describeApplyRequest(z: Zod) {
+  const dryRun = z.boolean().optional()
+  const file = z.object({
+    file: z.string().max(4096).optional(),
+    text: z.string(),
+    secrets: z
+      .array(z.tuple([z.string(), z.string()]))
+      .max(MAX_SECRETS)
+      .optional(),
+    paths: z
+      .array(z.tuple([z.string(), z.string().max(4096)]))
+      .max(MAX_SECRETS)
+      .optional(),
+    prune: z.boolean().optional(),
+    dryRun,
+  })
+  const object = z.object({
+    do: z.enum(['add', 'set', 'delete']),
+    what: z.string().max(40),
+    name: z.string().max(253),
+    value: z.unknown().optional(),
+    dryRun,
+  })
+  return z.union([file, object]) as ZodType<ApplyRequest, ApplyRequest>
+}
 
 export const exportConfigurationRoute = {
   path: '/v1/configuration/show',
   role: 'administrator',
   auditName: 'netq export',
   isReadOnly: true,
+  schema: (z) => z.object({ json: z.boolean().optional(), schema: z.boolean().optional() }),
+  invalid: 'invalid export',
 } satisfies AdminRoute
 
 export const applyConfigurationRoute = {
@@ -13,6 +46,8 @@ export const applyConfigurationRoute = {
   role: 'administrator',
   auditName: 'netq apply',
   maxBodyBytes: 2 * MAX_CONFIGURATION_BYTES,
+  schema: describeApplyRequest,
+  invalid: 'invalid configuration',
 } satisfies AdminRoute
 
 /** netqd passes on an export or a change from the REST API. */
@@ -21,12 +56,32 @@ export const configurationByTokenRoute = {
   role: 'service',
   auditName: 'configuration by API token',
   maxBodyBytes: 2 * MAX_CONFIGURATION_BYTES,
+  schema: (z) =>
+    z.object({
+      token: z.string(),
+      address: z.string(),
+      request: describeApplyRequest(z).optional(),
+      schema: z.boolean().optional(),
+    }),
+  invalid: 'invalid configuration',
 } satisfies AdminRoute
+
+/** The body of a request that names one record. */
+export const namedRequest = {
+  schema: (z: Zod) => z.object({ name: z.string().min(1) }),
+  invalid: { code: 'token-missing', facts: {} },
+} satisfies Partial<Route>
+
+/** The body of a request that uploads the `text` of a file. `file` is its name in error messages. */
+export const uploadRequest = {
+  schema: (z: Zod) => z.object({ file: z.string().optional().catch(undefined), text: z.string() }),
+  invalid: { code: 'file-missing', facts: {} },
+} satisfies Partial<Route>
 
 /** The routes of `netq config ts add|del|show <noun>`, for a setting that has named records. */
 export interface RecordRoutes {
   readonly add: AdminRoute
-  readonly delete: AdminRoute
+  readonly delete: AdminRoute & typeof namedRequest
   readonly show: AdminRoute
 }
 
@@ -38,7 +93,7 @@ export function defineRecordRoutes(
 ): RecordRoutes {
   return {
     add: { path: `/v1/${key}/add`, role, auditName: `netq config ts add ${noun}` },
-    delete: { path: `/v1/${key}/delete`, role, auditName: `netq config ts del ${noun}` },
+    delete: { path: `/v1/${key}/delete`, role, auditName: `netq config ts del ${noun}`, ...namedRequest },
     show: { path: `/v1/${key}/show`, role: 'anyone' },
   }
 }

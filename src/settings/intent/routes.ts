@@ -1,12 +1,13 @@
 import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import { uploadRequest } from '../framework/routes.ts'
 import { MAX_INTENT_UPLOAD_BYTES } from './schema.ts'
 
-/** The body is an UploadFileRequest. */
 export const addIntentRoute = {
   path: '/v1/intent/add',
   role: 'administrator',
   auditName: 'netq config ts add intent',
   maxBodyBytes: MAX_INTENT_UPLOAD_BYTES,
+  ...uploadRequest,
 } satisfies AdminRoute
 
 export const deleteIntentRoute = {

@@ -1,71 +1,19 @@
-import { z } from 'zod'
 import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { RouteInput } from '../../contracts/protocol/route.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
-import {
-  formatLabels,
-  LABEL_KEY_PATTERN,
-  LABEL_KEY_RULE,
-  LABEL_VALUE_PATTERN,
-  LABEL_VALUE_RULE,
-  type Labels,
-  MAX_LABELS,
-  parseLabel,
-} from '../../text/net/labels.ts'
+import { formatLabels, type Labels, MAX_LABELS } from '../../text/net/labels.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import { listLabeledNodes } from './node-labels.ts'
+import type { addLabelsRoute, deleteLabelsRoute, importLabelsRoute } from './routes.ts'
 import { assignLabels, createNameResolver, type LabelsByName, type StoredLabels } from './schema.ts'
 import { requireValidSelector } from './selectors.ts'
 
 const MAX_LISTED_NAMES = 8
-const MAX_PATTERN_LIST_CHARS = 100_000
-const EMPTY_VALUE_RULE = 'a label needs one value, as in {role: leaf}. To have none, leave its key out'
-
-const keySchema = z.string().regex(LABEL_KEY_PATTERN, `a key must be ${LABEL_KEY_RULE}`)
-export const labelsSchema = z
-  .record(
-    keySchema,
-    z.string(EMPTY_VALUE_RULE).regex(LABEL_VALUE_PATTERN, {
-      error: ({ input }) => (input === '' ? EMPTY_VALUE_RULE : `a value must be ${LABEL_VALUE_RULE}`),
-    }),
-    'expected labels such as {role: leaf}',
-  )
-  .refine((labels) => Object.keys(labels).length > 0 && Object.keys(labels).length <= MAX_LABELS, {
-    error: `a node takes 1 to ${MAX_LABELS} labels`,
-  })
-const hostnames = z.string().min(1).max(MAX_PATTERN_LIST_CHARS)
-export const labeledNameSchema = z
-  .string()
-  .refine(
-    (name) => isValidHostname(name) && name === normalizeHostname(name),
-    'the name must be a lowercase hostname',
-  )
-
-/** The bodies of the admin requests. */
-export const labelRequestSchemas = {
-  // Lists of text, unlike mappings, appear in the audit log as they were typed.
-  add: z.object({
-    hostnames,
-    labels: z
-      .array(z.string())
-      .transform((texts) => Object.fromEntries(texts.map((text) => parseLabel(text) ?? [text, ''])))
-      .pipe(labelsSchema),
-  }),
-  delete: z.object({ hostnames, keys: z.array(keySchema).min(1).max(MAX_LABELS) }),
-  import: z.object({
-    hosts: z
-      .array(z.tuple([labeledNameSchema, labelsSchema]))
-      .min(1)
-      .transform((entries): LabelsByName => Object.fromEntries(entries)),
-    warnings: z.array(z.string().max(1000)).max(100).default([]),
-  }),
-}
-
-type LabelRequest<Name extends keyof typeof labelRequestSchemas> = z.infer<(typeof labelRequestSchemas)[Name]>
 
 /** The state that an edit starts from. */
 export interface LabelState {
@@ -79,7 +27,10 @@ export interface EditedLabels {
 }
 
 /** Sets labels on the nodes that match now, and on any plain name, even without an agent. */
-export function addLabels(state: LabelState, { hostnames, labels }: LabelRequest<'add'>): EditedLabels {
+export function addLabels(
+  state: LabelState,
+  { hostnames, labels }: RouteInput<typeof addLabelsRoute>,
+): EditedLabels {
   const targets = selectNames(state, hostnames)
   const cli = new Map(Object.entries(state.stored.cli))
   for (const name of targets) {
@@ -107,7 +58,10 @@ export function addLabels(state: LabelState, { hostnames, labels }: LabelRequest
 }
 
 /** Deletes labels that were set with `addLabels`. */
-export function deleteLabels(state: LabelState, { hostnames, keys }: LabelRequest<'delete'>): EditedLabels {
+export function deleteLabels(
+  state: LabelState,
+  { hostnames, keys }: RouteInput<typeof deleteLabelsRoute>,
+): EditedLabels {
   const targets = new Set(selectNames(state, hostnames))
   const resolve = createNameResolver(state.stored.cli, listHostnames(state))
   const deletedKeys = new Set<string>()
@@ -129,7 +83,10 @@ export function deleteLabels(state: LabelState, { hostnames, keys }: LabelReques
 }
 
 /** Replaces all imported labels, so that whatever has left the inventory leaves netq too. */
-export function importLabels(state: LabelState, { hosts, warnings }: LabelRequest<'import'>): EditedLabels {
+export function importLabels(
+  state: LabelState,
+  { hosts, warnings }: RouteInput<typeof importLabelsRoute>,
+): EditedLabels {
   const toMap = (byName: LabelsByName) =>
     new Map(
       Object.entries(byName).flatMap(([name, labels]) =>

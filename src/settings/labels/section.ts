@@ -8,7 +8,7 @@ import type { Labels } from '../../text/net/labels.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { EditConflictError, type PlanContext, type Section } from '../framework/server/section.ts'
 import type { EditedLabels } from './edit.ts'
-import { labeledNameSchema, labelsSchema } from './edit.ts'
+import { describeLabeledName, describeLabels } from './routes.ts'
 import { MAX_STORED_LABEL_CHARS, type StoredLabels } from './schema.ts'
 
 /** Throws ApiError if the labels are too large to store. */
@@ -31,7 +31,7 @@ const defineSection = (key: string, source: keyof StoredLabels, summary: string)
   noun: 'node',
   summary,
   hash: 'labels',
-  schema: z.record(labeledNameSchema, labelsSchema.describe('role=leaf site=ams')),
+  schema: z.record(describeLabeledName(z), describeLabels(z).describe('role=leaf site=ams')),
   read: ({ text }) => new Map(Object.entries(text ? (JSON.parse(text) as StoredLabels)[source] : {})),
   write: writeLabels,
 })

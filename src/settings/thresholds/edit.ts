@@ -1,6 +1,5 @@
-import { z } from 'zod'
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { RouteInput } from '../../contracts/protocol/route.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isNodePattern } from '../../text/net/node-selector.ts'
 import { approximateRegex } from '../../text/parse/glob-suggestions.ts'
@@ -14,36 +13,12 @@ import {
   type ObjectKind,
   type ThresholdEvent,
 } from './events.ts'
-import { MAX_RULE_CHANNELS, MAX_SCOPE_PATTERN_CHARS, type ThresholdRule } from './schema.ts'
+import { type addThresholdRoute, MAX_SCOPE_PATTERN_CHARS } from './routes.ts'
+import type { ThresholdRule } from './schema.ts'
 
 const MAX_DURATION_MS = 24 * 3_600_000
-const MAX_SUPPRESS_SECONDS = 366 * 24 * 3600
 
-const wordSchema = z.string().max(2 * MAX_SCOPE_PATTERN_CHARS + 1)
-const channelsSchema = z.array(z.string().min(1).max(200)).max(MAX_RULE_CHANNELS)
-
-/** The body of `netq add tca`: `eventId` adds a rule, and `tcaId` changes one. */
-export const thresholdRequestSchema = z
-  .object({
-    eventId: wordSchema,
-    tcaId: wordSchema,
-    name: wordSchema,
-    scope: wordSchema,
-    severity: z.enum(SEVERITIES),
-    isActive: z.boolean(),
-    suppressSeconds: z.int().min(0).max(MAX_SUPPRESS_SECONDS),
-    thresholdType: z.enum(['user_set', 'vendor_set']),
-    threshold: z.number(),
-    /** Null removes it. */
-    recovery: z.number().nullable(),
-    forMs: z.int().min(0),
-    channels: channelsSchema,
-    dropChannels: channelsSchema,
-    json: z.boolean(),
-  })
-  .partial()
-
-export type ThresholdRequest = z.infer<typeof thresholdRequestSchema>
+export type ThresholdRequest = RouteInput<typeof addThresholdRoute>
 
 export function rejectRule(problem: string): never {
   throw new ApiError(apiErrors.create('bad-tca', { problem }))

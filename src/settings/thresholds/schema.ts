@@ -7,9 +7,7 @@ import {
   namedRecordSchema,
   type SettingStorage,
 } from '../framework/named-setting.ts'
-
-export const MAX_RULE_CHANNELS = 20
-export const MAX_SCOPE_PATTERN_CHARS = 253
+import { MAX_RULE_CHANNELS, MAX_SCOPE_PATTERN_CHARS } from './routes.ts'
 
 /** A threshold-crossing alert (TCA) rule. Its name is NetQ's `tca_id`. */
 export interface ThresholdRule extends NamedSettingRecord {

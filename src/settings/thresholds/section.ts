@@ -30,7 +30,8 @@ import { findDefaultRule, withDefaultRules } from './defaults.ts'
 import type { ThresholdRequest } from './edit.ts'
 import { changeRule, createRule, rejectRule, requireThresholdEvent } from './edit.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'
-import { MAX_RULE_CHANNELS, type ThresholdRule, thresholdSetting } from './schema.ts'
+import { MAX_RULE_CHANNELS } from './routes.ts'
+import { type ThresholdRule, thresholdSetting } from './schema.ts'
 
 const describeNumber = (key: string, hint: string) => z.number(`\`${key}\` must be a number`).describe(hint)
 

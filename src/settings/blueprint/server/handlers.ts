@@ -18,7 +18,7 @@ import { replaceBlueprint } from '../section.ts'
 /** Registers the routes of `netq config ts add|show|del blueprint`. */
 export function registerBlueprintRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, addBlueprintRoute, async (request, reply) => {
-    const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.body ?? {})
+    const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.input)
     await editSection(deps, (context) => replaceBlueprint(context, cables))
     const result = commandResults.create('blueprint-added', { cables: cables.length })
     const skipped =

@@ -1,7 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import {
@@ -17,18 +15,11 @@ import { formatShortList } from '../../../text/format/short-list.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import {
-  buildNamedRecord,
-  requireSettingName,
-  type SettingsDeps,
-} from '../../framework/server/named-settings.ts'
+import { buildNamedRecord, type SettingsDeps } from '../../framework/server/named-settings.ts'
 import { describeLogin, parseLogin } from '../parse-login.ts'
 import { addCredentialRoute, deleteCredentialRoute, showCredentialsRoute } from '../routes.ts'
 import { listUsedCredentials } from '../schema.ts'
 import { deleteCredential, putCredential } from './edits.ts'
-
-/** The values are pairs in a list, all of which the audit log hides. */
-const addRequestSchema = z.object({ type: z.string(), values: z.array(z.tuple([z.string(), z.string()])) })
 
 /** Registers the routes of `netq add|del credential` and `netq show credentials`. */
 export function registerCredentialRoutes(server: FastifyInstance, deps: SettingsDeps): void {
@@ -36,13 +27,13 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
     const base = buildNamedRecord(deps, request)
     const { name } = base
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-credential'))
-    const { type, values } = validateRequest(addRequestSchema, request.body, 'invalid credential')
+    const { type, values } = request.input
     const login = parseLogin(type, Object.fromEntries(values))
     const results = await editSection(deps, (context) => putCredential(context, base, login))
     return replyWithCommandResults(reply, request.body, ...results)
   })
   serveRoute(server, deleteCredentialRoute, async (request, reply) => {
-    const name = requireSettingName(request.body)
+    const { name } = request.input
     await editSection(deps, (context) => deleteCredential(context, name))
     return replyWithCommandResults(reply, request.body, commandResults.create('credential-deleted', { name }))
   })

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { safeTextSchema } from '../../../contracts/schemas.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'
 import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname.ts'
@@ -7,32 +7,11 @@ import { explainInvalidIp, parseTypedHostIp } from '../../../text/net/typed-addr
 import { isUnicastAddress } from '../../../text/net/unicast.ts'
 import type { Login } from '../credential.ts'
 import { DRIVER_NAMES, type DriverName, describeLoginMismatch, listDriversForLogin } from '../drivers.ts'
+import type { addDeviceRoute } from '../routes.ts'
 import { DEVICE_NAME_PATTERN } from '../schema.ts'
 
-const text = z.string().max(1000).optional()
-
-const connectionSettingSchema = z.object({
-  name: safeTextSchema,
-  transport: z.enum(['ssh', 'eapi']).optional(),
-  port: text,
-  jump: text,
-})
-
 /** A device as an operator wrote it, in a command or a file. */
-export const deviceEntrySchema = z.object({
-  address: text,
-  name: text,
-  port: text,
-  credential: text,
-  driver: text,
-  fingerprint: text,
-  /** From an Ansible inventory. Unlike `driver`, it does not count with an SNMP credential. */
-  networkOs: text,
-  settings: z.array(connectionSettingSchema).max(200).optional(),
-  jump: text,
-  jumpCredential: text,
-})
-export type DeviceEntry = z.infer<typeof deviceEntrySchema>
+export type DeviceEntry = Omit<RouteInput<typeof addDeviceRoute>, 'force'>
 
 export interface ParsedDeviceEntry {
   readonly address: string

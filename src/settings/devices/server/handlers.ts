@@ -36,14 +36,10 @@ import {
 import { prepareAddDevice } from './add-device.ts'
 import { registerCredentialRoutes } from './credential-handlers.ts'
 import { DeviceAdder, type DeviceDeps } from './device-adder.ts'
-import { deviceEntrySchema } from './device-entry.ts'
 import { acceptDevice, acceptJumpHost, deleteDevice, requireDevice } from './edits.ts'
-import { importDevices, importRequestSchema } from './import-devices.ts'
+import { importDevices } from './import-devices.ts'
 
-const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
-const acceptRequestSchema = z.object({ fingerprint: z.string().max(1000) })
-const acceptDeviceRequestSchema = acceptRequestSchema.partial()
-
+/** The route cannot declare it, because the schema of a profile would make the CLI load zod. */
 const profileRequestSchema = z.object({ profiles: profilesSchema })
 const MAX_RECORDING_BYTES = 100_000_000
 
@@ -59,7 +55,7 @@ export function registerDeviceRoutes(
   const openAdder = (request: FastifyRequest) => DeviceAdder.open(deps, describeUser(request))
   registerCredentialRoutes(server, deps)
   serveRoute(server, addDeviceRoute, async (request, reply) => {
-    const { force = false, ...entry } = validateRequest(addRequestSchema, request.body, 'invalid device')
+    const { force = false, ...entry } = request.input
     return streamSteps(
       deps.log,
       reply,
@@ -68,14 +64,14 @@ export function registerDeviceRoutes(
     )
   })
   serveRoute(server, importDevicesRoute, async (request, reply) => {
-    const parsed = validateRequest(importRequestSchema, request.body, 'invalid devices')
     const adder = await openAdder(request)
-    const run: StreamingCommand = (emit, isConnected) => importDevices(adder, parsed, emit, isConnected)
+    const run: StreamingCommand = (emit, isConnected) =>
+      importDevices(adder, request.input, emit, isConnected)
     return streamSteps(deps.log, reply, run, request.body)
   })
   serveRoute(server, acceptDeviceRoute, async (request, reply) => {
     const { body } = request
-    const { fingerprint } = validateRequest(acceptDeviceRequestSchema, body, 'invalid fingerprint')
+    const { fingerprint } = request.input
     const results = await editSection(deps, (context) =>
       acceptDevice(context, requireDeviceName(body), fingerprint, describeUser(request)),
     )
@@ -83,7 +79,7 @@ export function registerDeviceRoutes(
   })
   serveRoute(server, acceptJumpHostRoute, async (request, reply) => {
     const { body } = request
-    const { fingerprint } = validateRequest(acceptRequestSchema, body, 'invalid fingerprint')
+    const { fingerprint } = request.input
     const result = await editSection(deps, (context) =>
       acceptJumpHost(context, requireSettingName(body), fingerprint, describeUser(request)),
     )

@@ -1,21 +1,17 @@
-import { z } from 'zod'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { safeTextSchema } from '../../../contracts/schemas.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { ClientConnectedCheck } from '../../../server/api/core/deps.ts'
 import { emitFinalSteps } from '../../../server/api/core/progress.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
+import type { importDevicesRoute } from '../routes.ts'
 import { formatDeviceAddress, MAX_DEVICES } from '../schema.ts'
 import { describeTrust } from './add-device.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
-import { deviceEntrySchema } from './device-entry.ts'
 
 const MAX_SHOWN_MISTAKES = 100
-
-const mistakeSchema = z.object({ line: z.exactOptional(z.int()), problem: safeTextSchema })
-type Mistake = z.infer<typeof mistakeSchema>
 
 const MAX_PARALLEL_TESTS = 16
 /** Central authentication commonly locks an account after five failures. */
@@ -27,20 +23,8 @@ interface CredentialUse {
   refused: number
 }
 
-/** The CLI parses the file, and sends its mistakes along so that all are reported together. */
-export const importRequestSchema = z.object({
-  file: safeTextSchema,
-  entries: z.array(deviceEntrySchema.extend({ line: z.int() })),
-  mistakes: z.array(mistakeSchema),
-  warnings: z.array(safeTextSchema).optional(),
-  /** For the entries that name none. */
-  credential: z.string().optional(),
-  driver: z.string().max(1000).optional(),
-  jumpCredential: z.string().max(1000).optional(),
-  dryRun: z.boolean().optional(),
-  force: z.boolean().optional(),
-})
-type ImportRequest = z.infer<typeof importRequestSchema>
+type ImportRequest = RouteInput<typeof importDevicesRoute>
+type Mistake = ImportRequest['mistakes'][number]
 
 type ListedDevice = PlannedDevice & { readonly line: number }
 

@@ -1,7 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
 import type { AuditActor } from '../../../contracts/events/audit.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
@@ -27,44 +25,11 @@ import type { ConfigurationTask } from './tasks.ts'
 
 /** Fewer than a command has, because planning a large file takes seconds. */
 const MAX_ATTEMPTS = 5
-const MAX_SECRETS = 10_000
 
 interface ConfigurationDeps extends SettingsDeps {
   readonly audit: AuditRecorder
   readonly log: Logger
 }
-
-const dryRun = z.boolean().optional()
-const applySchema: z.ZodType<ApplyRequest> = z.union([
-  z.object({
-    file: z.string().max(4096).optional(),
-    text: z.string(),
-    secrets: z
-      .array(z.tuple([z.string(), z.string()]))
-      .max(MAX_SECRETS)
-      .optional(),
-    paths: z
-      .array(z.tuple([z.string(), z.string().max(4096)]))
-      .max(MAX_SECRETS)
-      .optional(),
-    prune: z.boolean().optional(),
-    dryRun,
-  }),
-  z.object({
-    do: z.enum(['add', 'set', 'delete']),
-    what: z.string().max(40),
-    name: z.string().max(253),
-    value: z.unknown().optional(),
-    dryRun,
-  }),
-])
-const exportSchema = z.object({ json: z.boolean().optional(), schema: z.boolean().optional() })
-const tokenCallSchema = z.object({
-  token: z.string(),
-  address: z.string(),
-  request: applySchema.optional(),
-  schema: z.boolean().optional(),
-})
 
 const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
   parseInWorker<T>('configuration', 'the configuration', JSON.stringify(task)).catch(rejectMistakes)
@@ -78,8 +43,8 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
       maxAttempts: MAX_ATTEMPTS,
     })
   }
-  serveRoute(server, exportConfigurationRoute, async ({ body }, reply) => {
-    const { json, schema } = validateRequest(exportSchema, body, 'invalid export')
+  serveRoute(server, exportConfigurationRoute, async ({ input }, reply) => {
+    const { json, schema } = input
     const format = schema ? 'schema' : json ? 'json' : 'yaml'
     const result = await runTask<{ text: string }>({
       stored: await readInitialized(deps),
@@ -91,13 +56,12 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
     return replyFromLocalStore(deps, reply, undefined, { json: () => result, text })
   })
   serveRoute(server, applyConfigurationRoute, async (call, reply) => {
-    const { body, raw } = call
-    const request = validateRequest(applySchema, body, 'invalid configuration')
-    const result = await apply(request, deps.resolveUser(raw), getAuditActor(call), true)
+    const { body, input, raw } = call
+    const result = await apply(input, deps.resolveUser(raw), getAuditActor(call), true)
     return body.json ? result : reply.type('text/plain').send(formatApplyResult(result))
   })
-  serveRoute(server, configurationByTokenRoute, async ({ body }) => {
-    const { request, schema, ...caller } = validateRequest(tokenCallSchema, body, 'invalid configuration')
+  serveRoute(server, configurationByTokenRoute, async ({ input }) => {
+    const { request, schema, ...caller } = input
     if (request)
       return runTokenChange(deps, 'configure', { ...caller, action: 'netq apply', request }, (user, actor) =>
         apply(request, user, actor, false),

@@ -56,7 +56,7 @@ export function registerShowAndDeleteRoutes(
 ): void {
   const { key, codes } = setting
   serveRoute(server, setting.routes.delete, async (request, reply) => {
-    const name = requireSettingName(request.body)
+    const { name } = request.input
     const isDeleted = await editSection(deps, (context) => deleteRecord(context, setting, name))
     if (!isDeleted) throw new ApiError(apiErrors.create(codes.unknown, { name }))
     return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))

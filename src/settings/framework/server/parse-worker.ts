@@ -29,11 +29,9 @@ let queue: Promise<unknown> = Promise.resolve()
 /** Parses the file of a request. Throws an ApiError that lists its mistakes. */
 export async function parseUpload<K extends UploadKind>(
   kind: K,
-  { file, text }: Readonly<Record<string, unknown>>,
+  { file = `the ${kind}`, text }: { readonly file?: string | undefined; readonly text: string },
 ): Promise<ParsedUpload<K>> {
-  if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
-  const path = typeof file === 'string' ? file : `the ${kind}`
-  return parseInWorker<ParsedUpload<K>>(kind, path, text).catch(rejectMistakes)
+  return parseInWorker<ParsedUpload<K>>(kind, file, text).catch(rejectMistakes)
 }
 
 export function rejectMistakes(error: unknown): never {

@@ -19,7 +19,7 @@ const NO_INTENT = 'No intent is declared. To declare it, run: netq config ts add
 /** Registers the routes of `netq config ts add|show|del intent`. */
 export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, addIntentRoute, async (request, reply) => {
-    const { rules, warnings } = await parseUpload('intent', request.body ?? {})
+    const { rules, warnings } = await parseUpload('intent', request.input)
     await editSection(deps, (context) => replaceIntent(context, rules))
     const result = commandResults.create('intent-added', { rules: rules.length })
     const warned = warnings.map((warning) => commandResults.create('intent-warning', { warning }))

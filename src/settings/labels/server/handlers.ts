@@ -1,7 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import type { AdminRoute } from '../../../contracts/protocol/route.ts'
+import type { AdminRoute, RouteInput } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import {
@@ -18,7 +17,6 @@ import {
   type EditedLabels,
   importLabels,
   type LabelState,
-  labelRequestSchemas,
 } from '../edit.ts'
 import { addLabelsRoute, deleteImportedLabelsRoute, deleteLabelsRoute, importLabelsRoute } from '../routes.ts'
 import type { StoredLabels } from '../schema.ts'
@@ -28,24 +26,17 @@ type LabelEdit = (state: LabelState) => EditedLabels
 
 /** Registers the commands that change labels. netqd answers `netq show labels`. */
 export function registerLabelRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  const register = (route: AdminRoute, parse: (body: unknown) => LabelEdit) =>
-    serveRoute(server, route, async ({ body }, reply) => {
-      const edit = parse(body)
-      return replyWithCommandResults(reply, body, ...(await saveEdit(deps, edit)))
-    })
-  register(addLabelsRoute, (body) => {
-    const request = validateRequest(labelRequestSchemas.add, body, 'invalid labels')
-    return (state) => addLabels(state, request)
-  })
-  register(deleteLabelsRoute, (body) => {
-    const request = validateRequest(labelRequestSchemas.delete, body, 'invalid label keys')
-    return (state) => deleteLabels(state, request)
-  })
-  register(importLabelsRoute, (body) => {
-    const request = validateRequest(labelRequestSchemas.import, body, 'invalid labels')
-    return (state) => importLabels(state, request)
-  })
-  register(deleteImportedLabelsRoute, () => deleteImportedLabels)
+  const register = <R extends AdminRoute>(
+    route: R,
+    edit: (state: LabelState, input: RouteInput<R>) => EditedLabels,
+  ) =>
+    serveRoute(server, route, async ({ body, input }, reply) =>
+      replyWithCommandResults(reply, body, ...(await saveEdit(deps, (state) => edit(state, input)))),
+    )
+  register(addLabelsRoute, addLabels)
+  register(deleteLabelsRoute, deleteLabels)
+  register(importLabelsRoute, importLabels)
+  register(deleteImportedLabelsRoute, deleteImportedLabels)
 }
 
 async function saveEdit(deps: MasterForwardDeps, edit: LabelEdit): Promise<readonly CommandResult[]> {

@@ -1,10 +1,10 @@
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
 import { findServerListProblem } from '../../../config/server-list-validation.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { RouteInput } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import type { RouteRequest } from '../../../http/serve-route.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
@@ -25,25 +25,18 @@ import { type Site, type SiteAccess, siteSetting } from '../schema.ts'
 import { ALL_SITES, LOCAL_SITE, SITE_NAME_PATTERN } from '../site-query.ts'
 import { createSiteError, pinServers, requireAcceptedToken } from './verification.ts'
 
-const listSchema = z.array(z.string().max(200)).max(10).optional()
-const requestSchema = z.object({
-  local: z.boolean().optional(),
-  addresses: listSchema,
-  fingerprint: listSchema,
-  token: z.string().optional(),
-})
-type SiteRequest = z.infer<typeof requestSchema>
+type SiteRequest = RouteInput<typeof siteRoutes.set>
 
 /** Registers the routes of `netq config ts add|set|show|del site`. */
 export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   registerShowAndDeleteRoutes(server, deps, siteSetting)
-  const prepare = async (request: Parameters<typeof buildNamedRecord>[1]) => {
+  const prepare = async (request: RouteRequest<typeof siteRoutes.set>) => {
     const base = buildNamedRecord(deps, request)
     if (!SITE_NAME_PATTERN.test(base.name) || [ALL_SITES, LOCAL_SITE].includes(base.name))
       throw createSiteError(
         'Its name must be 1 to 32 letters, digits, dots, dashes or underscores, other than all and local',
       )
-    const body = validateRequest(requestSchema, request.body, 'invalid site')
+    const body = request.input
     await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
     const sites = await readNamedRecords(await openLocalStore(deps), siteSetting)
     return { base, body, sites, previous: sites.find(({ name }) => name === base.name) }

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
@@ -12,9 +11,9 @@ import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import { requireSettingName, type SettingsDeps } from '../../framework/server/named-settings.ts'
+import type { SettingsDeps } from '../../framework/server/named-settings.ts'
 import { buildCoverageWarnings } from '../coverage.ts'
-import { splitScope, thresholdRequestSchema } from '../edit.ts'
+import { splitScope } from '../edit.ts'
 import { OBJECT_KINDS } from '../events.ts'
 import { addThresholdRoute, deleteThresholdRoute } from '../routes.ts'
 import type { ThresholdRule } from '../schema.ts'
@@ -22,8 +21,7 @@ import { addRule, deleteRule, updateRule } from '../section.ts'
 
 /** Registers `netq add tca` and `netq del tca`. netqd answers `netq show tca`. */
 export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  serveRoute(server, addThresholdRoute, async ({ body, raw }, reply) => {
-    const request = validateRequest(thresholdRequestSchema, body, 'invalid threshold rule')
+  serveRoute(server, addThresholdRoute, async ({ input: request, raw }, reply) => {
     await requireProtocol(deps, PROTOCOL_VERSIONS.alerts)
     requireChannels(request.channels ?? [], await readIntegrationNames(await openLocalStore(deps)))
     const selections = await checkHostPatterns(
@@ -45,8 +43,8 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
       ...(rule.isActive ? await describeMatches(deps, rule).catch(() => []) : []),
     )
   })
-  serveRoute(server, deleteThresholdRoute, async ({ body }, reply) => {
-    const name = truncatePrintable(requireSettingName(body))
+  serveRoute(server, deleteThresholdRoute, async ({ body, input }, reply) => {
+    const name = truncatePrintable(input.name)
     const result = await editSection(deps, (context) => deleteRule(context, name))
     return replyWithCommandResults(reply, body, result)
   })
