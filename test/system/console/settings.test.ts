@@ -33,6 +33,13 @@ it('writes every kind of object through the forms that the schema describes', as
       'Add threshold',
       { name: 'busy', event: 'TCA_CPU_UTILIZATION_UPPER', threshold: '90', active: 'false' },
     ],
+    ['Suppressions', 'Add suppression', { name: 'spare', check: 'interfaces', about: 'swp3*' }],
+    [
+      'Validations',
+      'Add validation',
+      { name: 'web', every: '5m', 'trace.to': '10.0.0.9', 'trace.from': 'leaf01', 'trace.port': '443' },
+    ],
+    ['Blueprint', 'Add cable', { name: 'leaf01:swp51', '': 'spine01:swp1' }],
   ]) {
     await submitSetting(page, tab, button, fields)
     await page.getByText('Applied 1 change.').waitFor()
@@ -45,7 +52,11 @@ it('writes every kind of object through the forms that the schema describes', as
     devices: { sw1: { port: 16101 } },
     filters: [{ name: '<b>fans', rule: { type: 'Fan' } }, { name: 'default' }],
     thresholds: { busy: { threshold: 90, active: false } },
+    suppressions: { spare: { check: 'interfaces', about: 'swp3*' } },
+    validations: { web: { every: '5m', trace: { to: '10.0.0.9', from: 'leaf01', port: 443 } } },
+    blueprint: { 'leaf01:swp51': 'spine01:swp1' },
   })
+  await page.getByRole('link', { name: 'Thresholds', exact: true }).click()
   await click(page, 'Delete busy')
   await click(page, 'Delete')
   await page.getByText('- thresholds busy').waitFor()
