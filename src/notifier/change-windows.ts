@@ -1,7 +1,11 @@
 import type { PlannedChange } from '../contracts/change-gate/change.ts'
 import type { NotifierApiDeps } from './api.ts'
-import type { RawNotifierSections } from './config/silence-edits.ts'
-import { appendSilence, removeSilences, requireSilenceLimit } from './config/silence-edits.ts'
+import {
+  appendSilence,
+  type RawNotifierSections,
+  removeSilences,
+  requireSilenceLimit,
+} from './config/silence-edits.ts'
 import { buildNodeRule } from './config/silence-requests.ts'
 
 /** The name of a silence is used again, so the comment identifies the one of a change. */

@@ -30,8 +30,12 @@ import { toPrintable } from '../text/format/table.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import type { NotifierApiDeps } from './api.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
-import type { RawNotifierSections } from './config/silence-edits.ts'
-import { appendSilence, removeSilences, requireSilenceLimit } from './config/silence-edits.ts'
+import {
+  appendSilence,
+  type RawNotifierSections,
+  removeSilences,
+  requireSilenceLimit,
+} from './config/silence-edits.ts'
 import {
   buildNodeRule,
   createRefusal,

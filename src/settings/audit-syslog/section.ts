@@ -6,8 +6,7 @@ import { readAuditState } from '../../store/read/audit-log.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { isUnicastAddress } from '../../text/net/unicast.ts'
 import type { EditContext } from '../framework/server/section.ts'
-import type { AuditSyslog } from './schema.ts'
-import { auditSyslogSchema } from './schema.ts'
+import { type AuditSyslog, auditSyslogSchema } from './schema.ts'
 
 export async function setAuditSyslog(
   { requireProtocol, write }: EditContext,

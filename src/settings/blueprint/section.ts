@@ -3,19 +3,19 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
-import type {
-  EditContext,
-  Objects,
-  PlanContext,
-  Problem,
-  Section,
-  StoredHash,
+import {
+  type EditContext,
+  type Objects,
+  type PlanContext,
+  type Problem,
+  refuse,
+  type Section,
+  type StoredHash,
+  toFieldCall,
 } from '../framework/server/section.ts'
-import { refuse, toFieldCall } from '../framework/server/section.ts'
 import { parsePtmOptions } from './formats/ptm-options.ts'
 import { findCableNameProblem } from './parse.ts'
-import type { ExpectedCable } from './schema.ts'
-import { createExpectedCable } from './schema.ts'
+import { createExpectedCable, type ExpectedCable } from './schema.ts'
 
 const END_RULE = 'a node and its port, such as leaf01:swp51'
 /** A port may have colons, because it can be a MAC address or a breakout port. */

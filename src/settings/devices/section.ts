@@ -23,8 +23,7 @@ import { parseDeviceFingerprint } from './fingerprint.ts'
 import type { HeldDevice } from './held-device.ts'
 import { findLoginType, LOGIN_TYPES } from './login-types.ts'
 import { parseLogin, readLoginValue } from './parse-login.ts'
-import type { Profile, StoredProfile } from './profile.ts'
-import { MAX_PROFILES, profileSchema } from './profile.ts'
+import { MAX_PROFILES, type Profile, profileSchema, type StoredProfile } from './profile.ts'
 import {
   DEVICE_NAME_PATTERN,
   type Device,

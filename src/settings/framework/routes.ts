@@ -1,7 +1,6 @@
 import type { ZodType } from 'zod'
 import type { AdminRoute, Route, RouteRole, Zod } from '../../contracts/protocol/route.ts'
-import type { ApplyRequest } from './configuration.ts'
-import { MAX_CONFIGURATION_BYTES } from './configuration.ts'
+import { type ApplyRequest, MAX_CONFIGURATION_BYTES } from './configuration.ts'
 
 const MAX_SECRETS = 10_000
 

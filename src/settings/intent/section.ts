@@ -7,12 +7,13 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 import { devicesSection } from '../devices/section.ts'
 import { objectNameSchema } from '../framework/server/field-schemas.ts'
-import type { EditContext, StoredHash } from '../framework/server/section.ts'
 import {
+  type EditContext,
   type Fields,
   omitEmpty,
   type PlanContext,
   type Section,
+  type StoredHash,
   toRecordCall,
 } from '../framework/server/section.ts'
 import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from './schema.ts'

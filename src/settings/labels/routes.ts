@@ -1,11 +1,11 @@
 import type { AdminRoute, Zod } from '../../contracts/protocol/route.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
-import type { Labels } from '../../text/net/labels.ts'
 import {
   LABEL_KEY_PATTERN,
   LABEL_KEY_RULE,
   LABEL_VALUE_PATTERN,
   LABEL_VALUE_RULE,
+  type Labels,
   MAX_LABELS,
   parseLabel,
 } from '../../text/net/labels.ts'

@@ -5,8 +5,12 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
 import type { Labels } from '../../text/net/labels.ts'
-import type { EditContext } from '../framework/server/section.ts'
-import { EditConflictError, type PlanContext, type Section } from '../framework/server/section.ts'
+import {
+  EditConflictError,
+  type EditContext,
+  type PlanContext,
+  type Section,
+} from '../framework/server/section.ts'
 import type { EditedLabels } from './edit.ts'
 import { describeLabeledName, describeLabels } from './routes.ts'
 import { MAX_STORED_LABEL_CHARS, type StoredLabels } from './schema.ts'

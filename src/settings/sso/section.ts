@@ -8,8 +8,7 @@ import { readNamedRecord } from '../../store/settings/read.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
 import type { EditContext } from '../framework/server/section.ts'
-import type { SsoOptions, SsoSetting } from './schema.ts'
-import { SSO_RECORD_NAME, ssoOptionsSchema, ssoSetting } from './schema.ts'
+import { SSO_RECORD_NAME, type SsoOptions, type SsoSetting, ssoOptionsSchema, ssoSetting } from './schema.ts'
 
 /** The command's keywords, where they differ from the fields of the request. */
 const KEYWORD_BY_FIELD: Readonly<Record<string, string>> = {

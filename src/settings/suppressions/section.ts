@@ -6,10 +6,8 @@ import { formatIsoSeconds, parseIsoTime } from '../../text/parse/time.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import { describeText, parseTestNumbers } from '../framework/server/field-schemas.ts'
 import { defineRecordSection } from '../framework/server/records.ts'
-import type { PlanContext, Section } from '../framework/server/section.ts'
-import { omitEmpty, refuse } from '../framework/server/section.ts'
-import type { CheckSuppression } from './schema.ts'
-import { suppressionSetting } from './schema.ts'
+import { omitEmpty, type PlanContext, refuse, type Section } from '../framework/server/section.ts'
+import { type CheckSuppression, suppressionSetting } from './schema.ts'
 
 const entrySchema = strictMappingSchema(
   z,

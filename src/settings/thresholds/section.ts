@@ -2,8 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
 import { SEVERITIES } from '../../contracts/events/notifications.ts'
-import type { CommandResult } from '../../contracts/messages/command-results.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
+import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
@@ -14,9 +13,9 @@ import { devicesSection } from '../devices/section.ts'
 import { buildAddEdit } from '../framework/registry.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
-import type { EditContext } from '../framework/server/section.ts'
 import {
   EditConflictError,
+  type EditContext,
   omitEmpty,
   type PlanContext,
   type Problem,
@@ -27,8 +26,7 @@ import {
 } from '../framework/server/section.ts'
 import { channelsSection } from '../notifier/section.ts'
 import { findDefaultRule, withDefaultRules } from './defaults.ts'
-import type { ThresholdRequest } from './edit.ts'
-import { changeRule, createRule, rejectRule, requireThresholdEvent } from './edit.ts'
+import { changeRule, createRule, rejectRule, requireThresholdEvent, type ThresholdRequest } from './edit.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'
 import { MAX_RULE_CHANNELS } from './routes.ts'
 import { type ThresholdRule, thresholdSetting } from './schema.ts'

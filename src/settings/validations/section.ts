@@ -13,12 +13,10 @@ import {
   parseTestNumbers,
 } from '../framework/server/field-schemas.ts'
 import { defineRecordSection } from '../framework/server/records.ts'
-import type { Section } from '../framework/server/section.ts'
-import { omitEmpty, refuse } from '../framework/server/section.ts'
+import { omitEmpty, refuse, type Section } from '../framework/server/section.ts'
 import { INTENT_PROTOCOLS } from '../intent/schema.ts'
 import { TRACE_CHECK } from './saved-trace.ts'
-import type { ScheduledValidation } from './schema.ts'
-import { validationSetting } from './schema.ts'
+import { type ScheduledValidation, validationSetting } from './schema.ts'
 
 /** The options of a trace that take a value: the keyword in a command and in a file, and its argument. */
 const TRACE_OPTIONS = {

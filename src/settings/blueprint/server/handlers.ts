@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
-import type { MasterForwardDeps } from '../../../server/api/core/forward-to-master.ts'
 import {
+  type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,

@@ -4,8 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
@@ -15,13 +14,11 @@ import { formatShortList } from '../../../text/format/short-list.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
 import type { NamedSettingRecord } from '../../framework/named-setting.ts'
 import type { EditContext } from '../../framework/server/section.ts'
-import type { Credential, Login } from '../credential.ts'
-import { isSnmpLogin, MAX_CREDENTIALS } from '../credential.ts'
+import { type Credential, isSnmpLogin, type Login, MAX_CREDENTIALS } from '../credential.ts'
 import { isTokenDevice, toHeldDevice } from '../device-hold.ts'
 import { describeLoginMismatch, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
-import type { Device } from '../schema.ts'
-import { listUsedCredentials } from '../schema.ts'
+import { type Device, listUsedCredentials } from '../schema.ts'
 import { chooseLaterTime } from '../section.ts'
 
 export const CHANGED_MEANWHILE =

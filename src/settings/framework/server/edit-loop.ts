@@ -1,11 +1,13 @@
 /** The one path by which a server changes a setting, whether for a command, the console, REST or `apply`. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { MasterForwardDeps } from '../../../server/api/core/forward-to-master.ts'
-import { openLocalStore, writeSetting } from '../../../server/api/core/forward-to-master.ts'
+import {
+  type MasterForwardDeps,
+  openLocalStore,
+  writeSetting,
+} from '../../../server/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
-import type { EditContext } from './section.ts'
-import { EditConflictError } from './section.ts'
+import { EditConflictError, type EditContext } from './section.ts'
 
 const DEFAULT_MAX_ATTEMPTS = 10
 const MAX_RETRY_DELAY_MS = 200
@@ -38,10 +40,8 @@ export function editSection<Result>(
   const queues = queuesByServer.get(deps.controller) ?? new Map<string, Promise<unknown>>()
   queuesByServer.set(deps.controller, queues)
   const result = (queues.get(queue) ?? Promise.resolve()).then(run)
-  queues.set(
-    queue,
-    result.catch(() => undefined),
-  )
+  const settled = result.catch(() => undefined)
+  queues.set(queue, settled)
   return result
 }
 

@@ -1,8 +1,7 @@
 /** The records of a named setting. The master decides each edit, so it also works on a replica that lags. */
 
 import { z } from 'zod'
-import type { ErrorValue } from '../../../contracts/messages/errors.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
 import { requireValidSelector } from '../../labels/selectors.ts'
 import type {
   NamedSettingDefinition,
@@ -12,8 +11,14 @@ import type {
 } from '../named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../registry.ts'
 import { objectNameSchema } from './field-schemas.ts'
-import type { EditContext, PlanContext, Section } from './section.ts'
-import { mapObjects, parseRecords, toRecordCall } from './section.ts'
+import {
+  type EditContext,
+  mapObjects,
+  type PlanContext,
+  parseRecords,
+  type Section,
+  toRecordCall,
+} from './section.ts'
 
 /** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
 export async function addRecord<T extends NamedSettingRecord>(

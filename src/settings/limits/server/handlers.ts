@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
@@ -12,10 +11,10 @@ import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { setLimitRoute, showLimitsRoute } from '../routes.ts'
-import type { LimitEdit } from '../schema.ts'
 import {
   formatLimitUnit,
   LIMIT_DEFINITIONS,
+  type LimitEdit,
   type LimitOverrides,
   limitNames,
   parseTableLimits,

@@ -1,8 +1,11 @@
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
-import type { RawNotifierSections, SectionEntry } from '../../../notifier/config/silence-edits.ts'
-import { appendSilence } from '../../../notifier/config/silence-edits.ts'
+import {
+  appendSilence,
+  type RawNotifierSections,
+  type SectionEntry,
+} from '../../../notifier/config/silence-edits.ts'
 
 /** The implicit filter when none is configured. It is written out when the first filter is added. */
 const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['ALL'] }

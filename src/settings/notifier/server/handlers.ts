@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import type { NotifierApiDeps } from '../../../notifier/api.ts'
