@@ -1,5 +1,6 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
+import { consoleSessionRoute } from '../src/contracts/console/routes.ts'
 import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/contracts/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
 import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
@@ -87,7 +88,7 @@ function Console() {
   }, [session])
   useEffect(() => {
     const load = () =>
-      fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
+      fetchConsoleJson<ConsoleSession>(consoleSessionRoute.path).then(setSession, (error: FetchError) => {
         if (error.status === 401) return
         setErrorMessage(error.message)
         setTimeout(load, SESSION_CHECK_INTERVAL_MS)
@@ -118,7 +119,8 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
   const activePage = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
   useEffect(() => {
     // A 401 calls the logout handler. The pages report other failures themselves.
-    const check = () => fetchConsoleJson('/console/session', {}, SESSION_CHECK_INTERVAL_MS).catch(() => {})
+    const check = () =>
+      fetchConsoleJson(consoleSessionRoute.path, {}, SESSION_CHECK_INTERVAL_MS).catch(() => {})
     const timer = setInterval(check, SESSION_CHECK_INTERVAL_MS)
     return () => clearInterval(timer)
   }, [])

@@ -1,5 +1,6 @@
 import type { CliCommand } from '../../src/cli/core/command.ts'
 import { QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
+import { REST_PATH_PREFIX } from '../../src/contracts/queries/routes.ts'
 import {
   ACCEPTANCE_PATH_TEMPLATE,
   ACKNOWLEDGMENT_PATH_TEMPLATE,
@@ -11,7 +12,6 @@ import {
   OBJECT_PATH_TEMPLATE,
 } from '../../src/query/rest/configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
-import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from '../../src/query/rest/silences.ts'
 import { getBareUsage, getCommandName, listDocumentedCommands, QUERY_SECTIONS } from './cli.ts'
 import {

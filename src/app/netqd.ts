@@ -5,8 +5,8 @@ import { reportTokenUseRoute } from '../contracts/access/service-routes.ts'
 import { TokenUseAggregator } from '../contracts/events/token-use-aggregator.ts'
 import { createProblem } from '../contracts/messages/problem.ts'
 import type { QueryRequest } from '../contracts/protocol/local-api.ts'
+import { aliveRoute } from '../contracts/queries/routes.ts'
 import { callRoute } from '../http/client/call-route.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
 import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import { PinnedServerCertificates } from '../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
@@ -164,7 +164,7 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
     log.info(standby.hasResumed ? 'resumed' : `started, version ${VERSION}`)
     // Started last, so that it stops first. It enters standby between its own requests, which would end it.
     startLoop(this.deps, 'self-check', async (signal) => {
-      await callDaemon(paths.netqdSocket, '/v1/alive')
+      await callRoute(paths.netqdSocket, aliveRoute, {})
       systemd.alive()
       if (signal.aborted) return 0
       const untilIdleMs = standby.enterIfIdle(this.relay?.preferredServer ?? this.lastServer)

@@ -1,6 +1,20 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { type logInRoute, loginMethodsRoute } from '../contracts/access/routes.ts'
 import { consoleOverviewRoute, failoverHistoryRoute } from '../contracts/cluster/routes.ts'
+import {
+  CONSOLE_API_PREFIX,
+  consoleActionRoute,
+  consoleClusterRoute,
+  consoleCommandRoute,
+  consoleCompletionRoute,
+  consoleConfigurationRoute,
+  consoleLoginMethodsRoute,
+  consoleMasterChangesRoute,
+  consoleSchemaRoute,
+  consoleSessionRoute,
+  consoleSsoFinishRoute,
+  consoleSsoStartRoute,
+} from '../contracts/console/routes.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
 import {
   type ConsoleCompletion,
@@ -16,6 +30,7 @@ import {
 } from '../contracts/protocol/login.ts'
 import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
 import type { AdminRoute, RouteBody } from '../contracts/protocol/route.ts'
+import { REST_ROOT } from '../contracts/queries/routes.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { requireShallowJson } from '../http/json-depth.ts'
@@ -134,22 +149,23 @@ class ConsoleHandler {
       return route(request, response)
     }
     if (isManualPath(path)) return serveManual(manualDirectory, path, request, response)
-    const isRest = path.startsWith('/api/')
-    if (!isRest && !path.startsWith('/console/')) {
+    const isRest = path.startsWith(REST_ROOT)
+    if (!isRest && !path.startsWith(CONSOLE_API_PREFIX)) {
       const file = staticFiles.respondTo(path, request.headers)
       if (!file) return sendError(response, 404, 'no-page', 'Page not found.')
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    if (path === '/console/login') return sendJson(response, await this.fetchStatus(loginMethodsRoute))
+    if (path === consoleLoginMethodsRoute.path)
+      return sendJson(response, await this.fetchStatus(loginMethodsRoute))
     const login = await this.requireSession(request, response)
     if (!login) return
     const { session, account } = login
     if (isRest) return proxyToNetqd(paths, account, request, response)
     switch (path) {
-      case '/console/session':
+      case consoleSessionRoute.path:
         return sendJson(response, toSessionInfo(account, request, this.deps))
-      case '/console/completion': {
+      case consoleCompletionRoute.path: {
         const words = new URLSearchParams(query).getAll('word')
         const candidates = await this.commands.complete(words, {
           root: paths.root,
@@ -158,22 +174,22 @@ class ConsoleHandler {
         })
         return sendJson(response, { candidates } satisfies ConsoleCompletion)
       }
-      case '/console/configuration':
-      case '/console/configuration/schema': {
+      case consoleConfigurationRoute.path:
+      case consoleSchemaRoute.path: {
         const caller = { session, address: getClientAddress(request) }
         return sendReply(
           response,
           await relayToCtsAuth(
             paths,
             exportConfigurationRoute,
-            { schema: path !== '/console/configuration' },
+            { schema: path !== consoleConfigurationRoute.path },
             caller,
           ),
         )
       }
-      case '/console/cluster':
+      case consoleClusterRoute.path:
         return sendJson(response, await this.fetchStatus(consoleOverviewRoute))
-      case '/console/changes':
+      case consoleMasterChangesRoute.path:
         return sendJson(response, await this.fetchStatus(failoverHistoryRoute))
       default:
         return sendError(response, 404, 'no-page', 'Page not found.')
@@ -181,13 +197,13 @@ class ConsoleHandler {
   }
 
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
-    'POST /console/session': (request, response) => this.logIn(request, response),
-    'DELETE /console/session': (request, response) => this.logOut(request, response),
-    'POST /console/sso/start': (request, response) => this.startSso(request, response),
-    'POST /console/sso/finish': (request, response) => this.finishSso(request, response),
-    'POST /console/command': (...args) => this.runCommand('command', ...args),
-    'POST /console/action': (...args) => this.runCommand('action', ...args),
-    'POST /console/configuration': (request, response) => this.configure(request, response),
+    [`POST ${consoleSessionRoute.path}`]: (request, response) => this.logIn(request, response),
+    [`DELETE ${consoleSessionRoute.path}`]: (request, response) => this.logOut(request, response),
+    [`POST ${consoleSsoStartRoute.path}`]: (request, response) => this.startSso(request, response),
+    [`POST ${consoleSsoFinishRoute.path}`]: (request, response) => this.finishSso(request, response),
+    [`POST ${consoleCommandRoute.path}`]: (...args) => this.runCommand('command', ...args),
+    [`POST ${consoleActionRoute.path}`]: (...args) => this.runCommand('action', ...args),
+    [`POST ${consoleConfigurationRoute.path}`]: (request, response) => this.configure(request, response),
   }
 
   private async configure(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -1,5 +1,6 @@
 import { networkInterfaces, uptime } from 'node:os'
 import { join } from 'node:path'
+import { healthProbeRoute } from '../contracts/cluster/health-routes.ts'
 import { HEALTH_PORT } from '../contracts/protocol/local-api.ts'
 import { fetchProbeStatus } from '../http/client/health-probe.ts'
 import { CONTAINER_PATHS } from '../platform/daemon/container.ts'
@@ -31,7 +32,10 @@ export function writeHealthVerdict(path: string, problems: readonly string[]): v
 export async function isLocalStoreUp(boundAddress: string | undefined): Promise<boolean> {
   const local = Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address))
   for (const host of boundAddress === undefined ? local : [boundAddress]) {
-    const status = await fetchProbeStatus({ host, port: HEALTH_PORT, path: '/health' }, PROBE_TIMEOUT_MS)
+    const status = await fetchProbeStatus(
+      { host, port: HEALTH_PORT, path: healthProbeRoute.path },
+      PROBE_TIMEOUT_MS,
+    )
     if (status !== undefined) return status === 200
   }
   return false

@@ -49,11 +49,15 @@ export function requireDeclarations(server: FastifyInstance): void {
 const schemas = new WeakMap<Route, z.ZodType>()
 
 /** Validates a body by the schema of its route. Throws ApiError if it is invalid. */
-function parseRouteBody<R extends Route>(route: R, body: unknown): RouteInput<R> {
+export function parseRouteBody<R extends Route>(
+  route: R,
+  body: unknown,
+  defaultDescription = 'invalid request',
+): RouteInput<R> {
   if (!route.schema) return body as RouteInput<R>
   const schema = schemas.get(route) ?? route.schema(z)
   schemas.set(route, schema)
-  const { invalid = 'invalid request' } = route
+  const { invalid = defaultDescription } = route
   if (typeof invalid === 'string') return validateRequest(schema, body, invalid) as RouteInput<R>
   const { success, data } = schema.safeParse(body)
   if (!success) throw new ApiError(invalid)

@@ -1,6 +1,7 @@
 import { VALIDATION_KEY_PREFIX } from '../contracts/events/system-events.ts'
+import { runQueryRoute } from '../contracts/queries/routes.ts'
 import type { StoreHealth } from '../contracts/queries/store-reader.ts'
-import { callDaemon } from '../http/client/rpc-client.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import {
@@ -93,7 +94,7 @@ export class CheckScheduler {
     const { check } = validation
     const { query, schema } = toValidationQuery(validation)
     try {
-      return await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, { schema })
+      return await callRoute(this.paths.netqdSocket, runQueryRoute, query, CHECK_TIMEOUT_MS, { schema })
     } catch (error) {
       const isBug = isProgrammingError(error)
       if (isBug)

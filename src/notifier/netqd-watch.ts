@@ -1,4 +1,5 @@
-import { callDaemon } from '../http/client/rpc-client.ts'
+import { aliveRoute } from '../contracts/queries/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
 import { errorMessage } from '../platform/log.ts'
 
 const RESPONSE_TIMEOUT_MS = 3000
@@ -17,7 +18,7 @@ export class NetqdWatch {
   ask(): void {
     if (this.isAsking) return
     this.isAsking = true
-    void callDaemon(this.socketPath, '/v1/alive', {}, RESPONSE_TIMEOUT_MS)
+    void callRoute(this.socketPath, aliveRoute, {}, RESPONSE_TIMEOUT_MS)
       .then(() => undefined, errorMessage)
       .then((problem) => {
         this.problem = problem && `cannot run the checks: ${problem}`

@@ -1,9 +1,6 @@
 import type { Server } from 'node:http'
-import {
-  deviceTestRequestSchema,
-  RECORD_DEVICE_PATH,
-  TEST_PROFILE_PATH,
-} from '../contracts/devices/poller-api.ts'
+import { deviceTestRequestSchema } from '../contracts/devices/poller-api.ts'
+import { pollerProfileRoute, pollerRecordRoute } from '../contracts/poller/routes.ts'
 import { parseJsonWithSchema } from '../contracts/schemas.ts'
 import { createJsonRpcServer } from '../http/json-rpc-server.ts'
 import type { Logger } from '../platform/log.ts'
@@ -18,8 +15,8 @@ const MAX_REQUEST_BYTES = 4_000_000
 export const createRequestServer = (drivers: DeviceDrivers, log: Logger): Server =>
   createJsonRpcServer(MAX_REQUEST_BYTES, log, (url, text) => {
     const request = parseJsonWithSchema(deviceTestRequestSchema, text, 'invalid device')
-    if (url === TEST_PROFILE_PATH) return testProfilesOnDevice(request)
-    if (url !== RECORD_DEVICE_PATH) return testDevice(request, drivers.openSession)
+    if (url === pollerProfileRoute.path) return testProfilesOnDevice(request)
+    if (url !== pollerRecordRoute.path) return testDevice(request, drivers.openSession)
     const { vendor, runner } = drivers.openRunner(request)
     return recordDevice(request.endpoint.driver, vendor, runner, request.login)
   })

@@ -11,6 +11,7 @@ import {
   showServerConfigRoute,
   showServersRoute,
 } from '../contracts/cluster/routes.ts'
+import { historyStatsRoute } from '../contracts/history/routes.ts'
 import { callDaemon } from '../http/client/rpc-client.ts'
 import { isInContainer } from '../platform/daemon/container.ts'
 import { createSupervisor } from '../platform/daemon/supervisor.ts'
@@ -90,7 +91,7 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
     capture('cluster/history.json', () => cts(failoverHistoryRoute.path, { json: true })),
     capture('cluster/view.json', () => cts(clusterViewRoute.path)),
     capture('cluster/backups.json', () => cts(showBackupsRoute.path, { json: true })),
-    capture('past.json', () => call(paths.historySocket, '/v1/past/figures')),
+    capture('past.json', () => call(paths.historySocket, historyStatsRoute.path)),
     capture('redis/info.txt', () => redis('INFO', 'everything')),
     capture('redis/role.txt', () => redis('ROLE')),
     capture('sentinel/info.txt', () => sentinel('INFO')),

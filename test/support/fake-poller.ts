@@ -5,15 +5,15 @@ import {
   type DeviceTestRequest,
   type DeviceTestResult,
   deviceTestRequestSchema,
-  TEST_DEVICE_PATH,
 } from '../../src/contracts/devices/poller-api.ts'
+import { pollerTestRoute } from '../../src/contracts/poller/routes.ts'
 
 /** A fake of netq-poller's socket. It contacts nothing, and answers from `results`, by address. */
 export async function startFakePoller(socket: string) {
   const results = new Map<string, DeviceTestResult>()
   const requests: DeviceTestRequest[] = []
   const server = fastify({ forceCloseConnections: true })
-  server.post(TEST_DEVICE_PATH, async ({ body }): Promise<DeviceTestResult> => {
+  server.post(pollerTestRoute.path, async ({ body }): Promise<DeviceTestResult> => {
     const request = deviceTestRequestSchema.parse(body)
     requests.push(request)
     return results.get(request.endpoint.address) ?? { state: 'unreachable', reason: 'no answer within 6 s' }

@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import { countAlerts } from '../../src/contracts/alerts/api-alerts.ts'
+import { consoleSessionRoute } from '../../src/contracts/console/routes.ts'
 import { fetchConsoleJson, useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
@@ -30,7 +31,7 @@ export function Header({ pages, activePage }: HeaderProps) {
   // This also lets every page link to the other servers when this one fails.
   const hasSites = useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS).data?.sites !== undefined
   const logOut = () =>
-    fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
+    fetchConsoleJson(consoleSessionRoute.path, { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
     <header>
       <div class="header-bar">

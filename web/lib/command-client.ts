@@ -1,4 +1,9 @@
 import { useEffect, useState } from 'preact/hooks'
+import {
+  consoleActionRoute,
+  consoleCommandRoute,
+  consoleCompletionRoute,
+} from '../../src/contracts/console/routes.ts'
 import type {
   AdminActionEvent,
   AdminActionRequest,
@@ -21,7 +26,11 @@ export async function runConsoleCommand(
   onOutput: (message: Exclude<CommandOutputChunk, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
-  for await (const message of postAndStream<CommandOutputChunk>('/console/command', { words }, signal)) {
+  for await (const message of postAndStream<CommandOutputChunk>(
+    consoleCommandRoute.path,
+    { words },
+    signal,
+  )) {
     if ('exit' in message) return message.exit
     onOutput(message)
   }
@@ -33,7 +42,7 @@ export async function runAdminAction(
   request: AdminActionRequest,
   onStep: (step: AdminActionStep) => void,
 ): Promise<AdminActionResult> {
-  for await (const event of postAndStream<AdminActionEvent>('/console/action', request)) {
+  for await (const event of postAndStream<AdminActionEvent>(consoleActionRoute.path, request)) {
     if ('result' in event) return event.result
     onStep(event.step)
   }
@@ -62,7 +71,7 @@ async function* postAndStream<T>(
 /** Fetches completions for the last word. Returns none if the request fails. */
 export async function fetchCompletions(words: readonly string[]): Promise<readonly string[]> {
   const query = new URLSearchParams(words.map((word) => ['word', word]))
-  const response = fetchConsoleJson<ConsoleCompletion>(`/console/completion?${query}`)
+  const response = fetchConsoleJson<ConsoleCompletion>(`${consoleCompletionRoute.path}?${query}`)
   return response.then(({ candidates }) => candidates).catch(() => [])
 }
 

@@ -1,3 +1,4 @@
+import { openApiRoute } from '../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type FetchError, useFetch } from './api.ts'
 import { resolveSelectedTime, type UrlParams } from './router.ts'
@@ -45,7 +46,7 @@ let catalog: readonly ApiQuery[] | undefined
 
 /** Loads the query catalog on first use. */
 export function useQueryCatalog(): { readonly isLoaded: boolean; readonly error: FetchError | undefined } {
-  const { data, error } = useFetch<OpenApi>(catalog ? undefined : '/api/v1/openapi.json')
+  const { data, error } = useFetch<OpenApi>(catalog ? undefined : openApiRoute.path)
   catalog ??= data && Object.values(data.paths).flatMap(({ get }) => toApiQuery(get) ?? [])
   return { isLoaded: catalog !== undefined, error }
 }

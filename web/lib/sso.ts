@@ -1,3 +1,4 @@
+import { consoleSsoFinishRoute, consoleSsoStartRoute } from '../../src/contracts/console/routes.ts'
 import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/contracts/protocol/console-api.ts'
 import { fetchConsoleJson } from './api.ts'
 
@@ -11,7 +12,7 @@ const post = <T>(path: string, body: object) =>
 export async function startSso(): Promise<void> {
   const request: SsoStartRequest = { origin: location.origin, returnTo: location.pathname + location.search }
   sessionStorage.setItem(RETURN_STORAGE_KEY, location.href)
-  location.assign((await post<{ url: string }>('/console/sso/start', request)).url)
+  location.assign((await post<{ url: string }>(consoleSsoStartRoute.path, request)).url)
 }
 
 /** Passes the provider's response on, and selects the page where the login began. Throws FetchError. */
@@ -19,7 +20,7 @@ export async function finishSso(): Promise<ConsoleSession> {
   const query = location.search
   // The code must not stay in the browser's history.
   history.replaceState(null, '', sessionStorage.getItem(RETURN_STORAGE_KEY) ?? '/')
-  const { returnTo, ...session } = await post<SsoSession>('/console/sso/finish', { query })
+  const { returnTo, ...session } = await post<SsoSession>(consoleSsoFinishRoute.path, { query })
   history.replaceState(null, '', returnTo)
   return session
 }

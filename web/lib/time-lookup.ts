@@ -1,5 +1,6 @@
 /** Asks the server about times: only it knows the snapshots, and where its history starts. */
 
+import { toRestPath } from '../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from './api.ts'
 import { type ApiResponse, getResponseTime } from './api-rows.ts'
@@ -11,7 +12,7 @@ const LOOKUP_TIMEOUT_MS = 10_000
 
 /** A small query whose response states the time that `around` stands for, and the number of agents then. */
 export const buildLookupUrl = (around: string): string =>
-  buildUrl('/api/v1/agents', { count: 'true' }, around)
+  buildUrl(toRestPath('agents'), { count: 'true' }, around)
 
 function readTimeFact(error: FetchError | undefined, name: 'time' | 'since'): number | undefined {
   const value = (error?.facts as ApiResponse | undefined)?.[name]

@@ -1,4 +1,5 @@
 import type { SilenceJson } from '../../src/contracts/events/silence.ts'
+import { toRestPath } from '../../src/contracts/queries/routes.ts'
 import { useLocation } from './router.ts'
 import { useQuery } from './use-query.ts'
 
@@ -8,7 +9,7 @@ const NONE: readonly SilenceJson[] = []
 /** Polls the active and scheduled silences. There are none at an earlier time, as they have no history. */
 export function useSilences(): readonly SilenceJson[] {
   const { around } = useLocation()
-  const url = around === undefined ? '/api/v1/silences' : undefined
+  const url = around === undefined ? toRestPath('silences') : undefined
   const { data, error } = useQuery<{ silences: SilenceJson[] }>(url, POLL_INTERVAL_MS, false)
   // An outdated list would promise quiet that may have ended.
   return (!error && data?.silences) || NONE

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { consoleLoginMethodsRoute, consoleSessionRoute } from '../../src/contracts/console/routes.ts'
 import type {
   ConsoleLoginMethods,
   ConsoleSession,
@@ -49,7 +50,7 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
     try {
       const init = { method: 'POST', body }
       const { messages, ...session } = await fetchConsoleJson<ConsoleSession & LoginDialog>(
-        '/console/session',
+        consoleSessionRoute.path,
         init,
       )
       if (messages) setState({ messages, session })
@@ -136,7 +137,7 @@ function useSsoAvailability(): boolean {
   const [hasSso, setHasSso] = useState(false)
   useEffect(() => {
     const load = () =>
-      fetchConsoleJson<ConsoleLoginMethods>('/console/login').then(
+      fetchConsoleJson<ConsoleLoginMethods>(consoleLoginMethodsRoute.path).then(
         ({ sso }) => {
           clearInterval(timer)
           setHasSso(sso)

@@ -14,8 +14,9 @@ import { PAGE_DEADLINE_MS, REFRESH_MS, STALE_MS, STEP_MS } from '../../contracts
 import type { Outage } from '../../contracts/outages/outage.ts'
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { runQueryRoute } from '../../contracts/queries/routes.ts'
 import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../contracts/queries/specs.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { BackgroundLoop, type LoopStep, untilAborted } from '../../platform/daemon/background-loop.ts'
 import { ChangeSignal, type Trigger } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
@@ -60,7 +61,7 @@ export function createCheckSource(
 ): CheckSource {
   const limits = { maxBytes: MAX_RESPONSE_BYTES }
   const io: CheckSourceIo = {
-    query: (request) => callDaemon(paths.netqdSocket, '/v1/show', request, QUERY_TIMEOUT_MS, limits),
+    query: (request) => callRoute(paths.netqdSocket, runQueryRoute, request, QUERY_TIMEOUT_MS, limits),
     applyBaselineEdit: async (edit) => applyBaselineEdit((await connect()).redis, edit),
     startLoop: (step, hurried) =>
       new BackgroundLoop('continuous checks', log, step, {

@@ -1,7 +1,9 @@
-import { HISTORY_STATS_PATH, historyStatsSchema } from '../../contracts/protocol/history-stats.ts'
+import { historyStatsRoute } from '../../contracts/history/routes.ts'
+import { historyStatsSchema } from '../../contracts/protocol/history-stats.ts'
 import { HEALTH_PORT } from '../../contracts/protocol/local-api.ts'
-import { QUERY_LATENCY_PATH, queryLatenciesSchema } from '../../contracts/protocol/query-latency.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
+import { queryLatenciesSchema } from '../../contracts/protocol/query-latency.ts'
+import { queryLatencyRoute } from '../../contracts/queries/routes.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { logThrottledClients } from '../../http/connection-limiter.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -59,11 +61,11 @@ export async function serveHealth(
   { throttled }: RateLimits,
 ): Promise<void> {
   const readHistoryStats = () =>
-    callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, HISTORY_STATS_TIMEOUT_MS, {
+    callRoute(paths.historySocket, historyStatsRoute, {}, HISTORY_STATS_TIMEOUT_MS, {
       schema: historyStatsSchema,
     })
   const readQueryLatencies = () =>
-    callDaemon(paths.netqdSocket, QUERY_LATENCY_PATH, {}, QUERY_LATENCY_TIMEOUT_MS, {
+    callRoute(paths.netqdSocket, queryLatencyRoute, {}, QUERY_LATENCY_TIMEOUT_MS, {
       schema: queryLatenciesSchema,
     })
   const server = createHealthServer({

@@ -1,6 +1,7 @@
 import { createConnection } from 'node:net'
+import { readHistoryRoute } from '../../contracts/history/routes.ts'
 import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../contracts/protocol/peer.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
+import { callRoute } from '../../http/client/call-route.ts'
 import { logThrottledClients } from '../../http/connection-limiter.ts'
 import { handleNotifierRequest } from '../../notifier/store/master-proxy.ts'
 import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
@@ -87,7 +88,9 @@ export async function servePeers(
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
     readHistory: (request) =>
-      callDaemon(paths.historySocket, '/v1/past', request, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
+      callRoute(paths.historySocket, readHistoryRoute, request, undefined, {
+        maxBytes: MAX_HISTORY_BODY_BYTES,
+      }),
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
   // Listen even without an address, so that a peer learns that this server has no server list yet.

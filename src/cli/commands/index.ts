@@ -1,4 +1,5 @@
 import { checkSpecs, toCheckName } from '../../contracts/queries/check-specs.ts'
+import { runQueryRoute } from '../../contracts/queries/routes.ts'
 import { builtinQueries, listQuerySpecs } from '../../contracts/queries/specs.ts'
 import { PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
 import { configurationCommands } from '../../settings/framework/cli/configuration-commands.ts'
@@ -95,7 +96,7 @@ function toTraceResultsCommand(keyword: string, { name, usage }: QuerySpec, summ
     handledBy: 'netqd',
     queryName: name,
     request: (args) => ({
-      path: '/v1/show',
+      path: runQueryRoute.path,
       body: { question: name, args: { ...toPortableTimes(args, Date.now()), check: TRACE_CHECK } },
     }),
   }

@@ -1,4 +1,5 @@
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { runQueryRoute } from '../../contracts/queries/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPortableTimes } from '../core/time-arguments.ts'
 
@@ -10,5 +11,5 @@ export function toQueryRequest(
 ): { readonly path: string; readonly body: QueryRequest } {
   const args = toPortableTimes(typed, Date.now())
   const body = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args, ...options }
-  return { path: '/v1/show', body }
+  return { path: runQueryRoute.path, body }
 }

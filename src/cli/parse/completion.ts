@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { completionNamesRoute } from '../../contracts/cluster/routes.ts'
 import { notifierNamesRoute } from '../../contracts/notifier/routes.ts'
 import type { CompletionNames, QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { runQueryRoute } from '../../contracts/queries/routes.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../contracts/queries/specs.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { resolvePaths } from '../../platform/paths.ts'
@@ -174,7 +175,7 @@ async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readon
   try {
     const fromNetqd = lookup.daemon === 'netqd'
     const response = await requestUnixSocket(fromNetqd ? paths.netqdSocket : paths.ctsAuthSocket, {
-      path: fromNetqd ? '/v1/show' : lookup.path,
+      path: fromNetqd ? runQueryRoute.path : lookup.path,
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(fromNetqd ? lookup.body : {}),
       ...(fromNetqd && existsSync(paths.netqdIdleMarker) ? IDLE_LOOKUP_TIMEOUTS : LOOKUP_TIMEOUTS),

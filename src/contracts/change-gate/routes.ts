@@ -1,6 +1,8 @@
 import type { AdminRoute } from '../protocol/route.ts'
 import { describeTokenCaller } from '../protocol/route.ts'
 
+// These three have their schemas in requests.ts. The operations apply them, also to a request by token.
+
 export const beginChangeRoute = {
   path: '/v1/change/begin',
   role: 'operator',

@@ -134,7 +134,7 @@ export const clusterViewRoute = {
   schema: (z) =>
     z
       .object({
-        /** Accepts the control loop's last view while the cluster rests. Its figures are a few seconds old. */
+        /** While the cluster rests, accepts the control loop's last view, which is a few seconds old. */
         acceptsResting: z.boolean().optional(),
       })
       .catch({}),

@@ -4,17 +4,11 @@ import { profilesSchema } from '../../settings/devices/profile.ts'
 import { deviceEndpointSchema, deviceFingerprintSchema } from '../../settings/devices/schema.ts'
 import { safeNameSchema, safeTextSchema } from '../schemas.ts'
 
-/** On the poller's unix socket: reads a device once, and stores nothing. */
-export const TEST_DEVICE_PATH = '/v1/test-device'
 /** The poller answers within this time, whatever the device does. */
 export const TEST_DEVICE_TIMEOUT_MS = 60_000
 
-/** Takes the same request, and returns the output of a vendor's commands. */
-export const RECORD_DEVICE_PATH = '/v1/record-device'
 export const RECORD_DEVICE_TIMEOUT_MS = 180_000
 
-/** Takes the same request, and returns what its profiles read. */
-export const TEST_PROFILE_PATH = '/v1/test-profile'
 export const profileReportSchema = z.object({ text: z.string() })
 export type ProfileReport = z.infer<typeof profileReportSchema>
 

@@ -38,6 +38,9 @@ export const notifierServiceRoute = {
   schema: (z) => z.object({ do: z.enum(['start', 'stop', 'status', 'restart']) }),
 } satisfies AdminRoute
 
+// These two have their schemas in protocol/silences.ts.
+// The operations apply them, also to a request by token.
+
 export const addSilenceRoute = {
   path: '/v1/silences/add',
   role: 'operator',

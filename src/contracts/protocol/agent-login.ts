@@ -28,7 +28,7 @@ export const MAX_LOGIN_BYTES = 8192
 /** The arguments of netq_hello, at least up to the verifiers. The function validates each. */
 export const loginRequestSchema = z.object({ hello: z.array(z.string().max(1024)).min(9).max(10).readonly() })
 
-/** An agent asks for a login on port 9002, and netqd passes the request on to cts-auth under the same path. */
+/** An agent asks for a login on port 9002, and netqd passes the request on to cts-auth's route. */
 export const agentLoginRoute = {
   path: '/v1/agent-login',
   role: 'service',

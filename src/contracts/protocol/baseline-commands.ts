@@ -5,7 +5,6 @@ import { LOSS_SELECTOR_PATTERN } from '../alerts/routes.ts'
 import { safeTextSchema } from '../schemas.ts'
 import { alertIdSchema } from './alert-acknowledgment.ts'
 
-export const BASELINE_PEER_PATH = '/v1/baseline'
 /** The time that the master waits for its netqd, which may first have to load the network. */
 export const BASELINE_QUERY_TIMEOUT_MS = 45_000
 /** Further accepted losses are only counted. */

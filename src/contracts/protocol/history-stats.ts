@@ -1,10 +1,5 @@
 import { z } from 'zod'
 
-/** The netq-history endpoint that returns HistoryStats. */
-export const HISTORY_STATS_PATH = '/v1/past/figures'
-
-/** The netq-history endpoint for reporting a corrupt chunk by ID. It responds once the chunk is excluded. */
-export const REPORT_CORRUPT_CHUNK_PATH = '/v1/past/damaged'
 export const corruptChunkReportSchema = z.object({ id: z.int() })
 
 /** Statistics of a server's history. Times are in epoch milliseconds. */

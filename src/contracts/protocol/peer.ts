@@ -28,9 +28,6 @@ export const MEMBERSHIPS_HEADER = 'x-netq-lists'
 /** Request header with the sender's announced address, which NAT may hide. Older releases omit it. */
 export const SENDER_HEADER = 'netq-sender'
 
-/** An HTTP upgrade on this path turns the connection into one to the server's Redis. */
-export const REDIS_RELAY_PATH = '/v1/redis'
-
 /** Single-line text from an event, which is displayed, logged and forwarded. */
 const line = z.string().max(8000)
 

@@ -1,8 +1,5 @@
 import { z } from 'zod'
 
-/** The endpoint on netqd's unix socket that returns QueryLatencies. */
-export const QUERY_LATENCY_PATH = '/v1/latency'
-
 /** The latency histograms of the queries that netqd has served since it started. */
 export const queryLatenciesSchema = z.object({
   /** The upper bounds of the buckets, in ascending order. */

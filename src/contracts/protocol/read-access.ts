@@ -32,9 +32,6 @@ export function parseNodeIdentity(text: string): NodeIdentity | undefined {
 export const deriveReadCredential = (secretDigest: string, hostname: string): string =>
   createHmac('sha256', secretDigest).update(`netq read access ${hostname}`).digest('hex')
 
-/** The endpoint on netqd's unix socket that returns AnonymousReaders. */
-export const ANONYMOUS_READERS_PATH = '/v1/anonymous-readers'
-
 /** netqd remembers this many anonymous readers, for this long. */
 export const MAX_ANONYMOUS_READERS = 1000
 export const ANONYMOUS_READER_TTL_MS = 7 * 86_400_000
@@ -52,9 +49,6 @@ export const anonymousReadersSchema = z.object({
 })
 
 export const MAX_CLEAR_TEXT_CLIENTS = 2000
-
-/** The peer call that returns ServerClients. */
-export const SERVER_CLIENTS_PATH = '/v1/clients'
 
 /** The clients of one server that hardening affects. A part that is unavailable has a problem instead. */
 export type ServerClients = SchemaOutput<typeof serverClientsSchema>

@@ -1,10 +1,6 @@
 import type { Server } from 'node:http'
-import {
-  corruptChunkReportSchema,
-  HISTORY_STATS_PATH,
-  type HistoryStats,
-  REPORT_CORRUPT_CHUNK_PATH,
-} from '../../contracts/protocol/history-stats.ts'
+import { historyStatsRoute, reportCorruptChunkRoute } from '../../contracts/history/routes.ts'
+import { corruptChunkReportSchema, type HistoryStats } from '../../contracts/protocol/history-stats.ts'
 import { type HistoryPeerResponse, peerRequestSchemas } from '../../contracts/protocol/peer.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { createJsonRpcServer } from '../../http/json-rpc-server.ts'
@@ -28,8 +24,8 @@ export function createHistoryRpcServer(
   onCorruptChunk: (id: number) => void,
 ): Server {
   const route = (url: string | undefined, text: string) => {
-    if (url === HISTORY_STATS_PATH) return readHistoryStats(getDb(), path)
-    if (url !== REPORT_CORRUPT_CHUNK_PATH) return handlePeerRequest(getDb(), text)
+    if (url === historyStatsRoute.path) return readHistoryStats(getDb(), path)
+    if (url !== reportCorruptChunkRoute.path) return handlePeerRequest(getDb(), text)
     onCorruptChunk(parseJsonWithSchema(corruptChunkReportSchema, text, 'invalid chunk ID').id)
     return {}
   }

@@ -1,10 +1,10 @@
 import type { RequestListener } from 'node:http'
 import {
   ANONYMOUS_READER_TTL_MS,
-  ANONYMOUS_READERS_PATH,
   type AnonymousReaders,
   MAX_ANONYMOUS_READERS,
 } from '../../contracts/protocol/read-access.ts'
+import { anonymousReadersRoute } from '../../contracts/queries/routes.ts'
 import type { NodeRecognizer, QueryClient } from './node-recognizer.ts'
 
 interface ReaderEntry {
@@ -64,7 +64,7 @@ export class AnonymousReaderLog {
   /** Serves the list, and passes all other requests on. */
   serve(next: RequestListener): RequestListener {
     return (request, response) => {
-      if (request.url !== ANONYMOUS_READERS_PATH) return next(request, response)
+      if (request.url !== anonymousReadersRoute.path) return next(request, response)
       void this.list().then((readers) =>
         response.setHeader('content-type', 'application/json').end(JSON.stringify(readers)),
       )

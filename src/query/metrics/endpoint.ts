@@ -9,8 +9,6 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { COLLECTORS, type Collector, DEFAULT_COLLECTORS } from './metric-set.ts'
 import type { ScrapeRequest } from './scrape.ts'
 
-export const METRICS_PATH = '/metrics'
-
 /** One token may serve a pair of Prometheus servers with several jobs each. */
 const QUEUE_LIMITS = { maxWaiting: 32, maxPerClient: 16, deadlineMs: 55_000 }
 const MAX_HOSTNAME_CHARS = 253

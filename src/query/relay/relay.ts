@@ -10,6 +10,7 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
+import { runQueryRoute } from '../../contracts/queries/routes.ts'
 import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { type HttpTimeouts, sendRequest } from '../../http/client/request.ts'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
@@ -191,7 +192,7 @@ export class QueryRelay {
     })
     try {
       return await sendRequest(destination, {
-        path: '/v1/show',
+        path: runQueryRoute.path,
         headers,
         json,
         timeouts: {

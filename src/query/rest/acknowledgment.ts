@@ -2,9 +2,9 @@ import type { IncomingMessage } from 'node:http'
 import { alertByTokenRoute } from '../../contracts/alerts/routes.ts'
 import { BASELINE_QUERY_TIMEOUT_MS } from '../../contracts/protocol/baseline-commands.ts'
 import type { RouteInput } from '../../contracts/protocol/route.ts'
+import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
-import { REST_PATH_PREFIX } from './routes.ts'
 
 export const ACKNOWLEDGMENT_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acknowledgment`
 export const ACCEPTANCE_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acceptance`

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import { changeByTokenRoute } from '../../contracts/change-gate/routes.ts'
+import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
-import { REST_PATH_PREFIX } from './routes.ts'
 
 export const CHANGE_PATH_TEMPLATE = `${REST_PATH_PREFIX}change/{name}`
 const PATH_PATTERN = new RegExp(`^${REST_PATH_PREFIX}change/([^/]+)(?:/(begin|end))?$`)

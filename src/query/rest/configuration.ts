@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
+import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import {
   type ApplyRequest,
@@ -9,7 +10,6 @@ import {
 import { configurationByTokenRoute } from '../../settings/framework/routes.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
-import { REST_PATH_PREFIX } from './routes.ts'
 
 export const CONFIGURATION_PATH = `${REST_PATH_PREFIX}configuration`
 export const CONFIGURATION_SCHEMA_PATH = `${CONFIGURATION_PATH}/schema`

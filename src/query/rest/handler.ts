@@ -3,6 +3,7 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { createProblem } from '../../contracts/messages/problem.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { DOCUMENT_FORMATS, findDocumentFormat } from '../../contracts/queries/document-formats.ts'
+import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { classifyQuery } from '../../contracts/queries/specs.ts'
 import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
 import {
@@ -15,7 +16,7 @@ import {
 } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { toSafeJson } from '../../text/format/json.ts'
-import { METRICS_PATH, type MetricsEndpoint } from '../metrics/endpoint.ts'
+import type { MetricsEndpoint } from '../metrics/endpoint.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
 import { type QueryQueues, selectQueue } from '../service/scheduler.ts'
 import {
@@ -27,7 +28,7 @@ import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
 import { forwardChangeGateCall, parseChangeGateCall } from './change-gate.ts'
 import { forwardConfigurationCall, isConfigurationCall } from './configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
-import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
+import { getRestRoutes, parseRestParams } from './routes.ts'
 import { forwardSilenceChange, isSilenceChange } from './silences.ts'
 import type { QueryWatchManager } from './watch.ts'
 
@@ -35,7 +36,6 @@ import type { QueryWatchManager } from './watch.ts'
 const TOKEN_BURST = 100
 const TOKEN_REQUESTS_PER_SECOND = 20
 const MAX_PENDING_PER_TOKEN = 32
-const OPENAPI_PATH = `${REST_PATH_PREFIX}openapi.json`
 
 export interface RestDeps extends QueryListenerDeps, TokenAuthenticatorDeps {
   /** Omit to disable the stream endpoint. */
@@ -138,13 +138,13 @@ class RestHandler {
     const { headers } = incoming
     if (headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0)
       throw new HttpError(413, 'no-body', 'A query must not have a body.', { connection: 'close' })
-    if (url?.pathname === OPENAPI_PATH) {
+    if (url?.pathname === openApiRoute.path) {
       this.openApiReply ??= toJsonReply(buildOpenApiDocument())
       return this.deps.responseBudget.send(response, this.openApiReply)
     }
     const grant = await this.admit(incoming)
     const { name } = grant
-    if (url?.pathname === METRICS_PATH && this.deps.metrics) {
+    if (url?.pathname === networkMetricsRoute.path && this.deps.metrics) {
       this.tokens.requireScopes(incoming, grant, ['metrics'])
       return this.deps.metrics.respond(name, url.searchParams, incoming, response)
     }
@@ -187,7 +187,8 @@ function parseRequest(url: URL | undefined, isWatch: boolean): QueryRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
   const route = getRestRoutes().get(isWatch ? (query.get('question') ?? '') : path)
-  if (!route) throw new HttpError(404, 'unknown-question', `Unknown query. See ${OPENAPI_PATH} for the list.`)
+  if (!route)
+    throw new HttpError(404, 'unknown-question', `Unknown query. See ${openApiRoute.path} for the list.`)
   if (isWatch) query.delete('question')
   return { question: route.line.name, ...parseRestParams(route, query) }
 }

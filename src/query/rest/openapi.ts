@@ -2,6 +2,7 @@ import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
 import { MAX_PAGE_ROWS } from '../../contracts/protocol/local-api.ts'
 import { DOCUMENT_FORMATS, type DocumentFormat } from '../../contracts/queries/document-formats.ts'
+import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { parseRangePlaceholder } from '../../grammar/placeholder-types.ts'
 import type { RestParameter } from '../../grammar/rest-parameters.ts'
 import { isSiteQuery } from '../../settings/sites/site-query.ts'
@@ -27,7 +28,7 @@ import { SITE_PARAMETER, SITE_RESULT_FIELDS, SITE_ROW_FIELDS, siteStatusComponen
 import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
 import { CHANGE_PATH_TEMPLATE } from './change-gate.ts'
 import { CONFIGURATION_PATH, CONFIGURATION_SCHEMA_PATH, OBJECT_PATH_TEMPLATE } from './configuration.ts'
-import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
+import { DEFAULT_PAGE_ROWS, getRestRoutes, type RestRoute } from './routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from './silences.ts'
 
 /** Error responses that all endpoints share, by status. */

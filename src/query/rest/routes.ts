@@ -11,7 +11,6 @@ import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
 import { queryHandlers } from '../service/registry.ts'
 
-export const REST_PATH_PREFIX = '/api/v1/'
 /** The size of a page that has a cursor but no limit. */
 export const DEFAULT_PAGE_ROWS = 1000
 

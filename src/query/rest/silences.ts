@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
 import { silenceByTokenRoute } from '../../contracts/notifier/routes.ts'
+import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
-import { REST_PATH_PREFIX } from './routes.ts'
 
 export const SILENCES_PATH = `${REST_PATH_PREFIX}silences`
 export const SILENCE_PATH_TEMPLATE = `${SILENCES_PATH}/{name}`

@@ -3,7 +3,7 @@ import { requireServiceSecrets } from '../../config/secrets.ts'
 import { changeSetting } from '../../contracts/change-gate/storage.ts'
 import { clusterViewSchema } from '../../contracts/cluster/cluster-view-schema.ts'
 import { clusterViewRoute } from '../../contracts/cluster/routes.ts'
-import { REPORT_CORRUPT_CHUNK_PATH } from '../../contracts/protocol/history-stats.ts'
+import { reportCorruptChunkRoute } from '../../contracts/history/routes.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import {
   CONTINUOUS_CHECKS_QUERY,
@@ -14,7 +14,6 @@ import {
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { callRoute } from '../../http/client/call-route.ts'
-import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { ApiToken } from '../../settings/api-tokens/schema.ts'
 import { snapshotSetting } from '../../settings/snapshots/schema.ts'
@@ -113,7 +112,7 @@ export class QueryExecutor {
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
           throw error
         reportedChunkIds.add(error.id)
-        await callDaemon(this.historySocket, REPORT_CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
+        await callRoute(this.historySocket, reportCorruptChunkRoute, { id: error.id }).catch(() =>
           Promise.reject(error),
         )
       }

@@ -1,13 +1,13 @@
 import type { RequestListener } from 'node:http'
 import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
+import { networkMetricsRoute, REST_ROOT } from '../../contracts/queries/routes.ts'
 import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
-import { METRICS_PATH } from '../metrics/endpoint.ts'
 
 /** Routes the metrics and all paths under /api/ to the REST listener, and the rest to RPC. */
 export const routeByPath =
   (rpcListener: RequestListener, restListener: RequestListener): RequestListener =>
   (request, response) =>
-    (request.url?.startsWith('/api/') || request.url?.split('?')[0] === METRICS_PATH
+    (request.url?.startsWith(REST_ROOT) || request.url?.split('?')[0] === networkMetricsRoute.path
       ? restListener
       : rpcListener)(request, response)
 

@@ -1,5 +1,6 @@
 import type { RequestListener } from 'node:http'
-import { QUERY_LATENCY_PATH, type QueryLatencies } from '../../contracts/protocol/query-latency.ts'
+import type { QueryLatencies } from '../../contracts/protocol/query-latency.ts'
+import { queryLatencyRoute } from '../../contracts/queries/routes.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import { queryHandlers } from './registry.ts'
 
@@ -22,7 +23,7 @@ export class QueryLatencyRecorder {
   /** Serves the histograms, and passes all other requests on. */
   serve(next: RequestListener): RequestListener {
     return (request, response) => {
-      if (request.url !== QUERY_LATENCY_PATH) return next(request, response)
+      if (request.url !== queryLatencyRoute.path) return next(request, response)
       const latencies: QueryLatencies = {
         boundsSeconds: BOUNDS_SECONDS,
         queries: [...this.histograms.values()],

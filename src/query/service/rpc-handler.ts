@@ -5,6 +5,7 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { createProblem } from '../../contracts/messages/problem.ts'
 import { fromLegacyRequest } from '../../contracts/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { aliveRoute, runQueryRoute } from '../../contracts/queries/routes.ts'
 import { classifyQuery } from '../../contracts/queries/specs.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import {
@@ -107,9 +108,11 @@ function toRefusalReply(reply: HttpReply): HttpReply {
 async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest | HttpReply> {
   if (incoming.method !== 'POST')
     return toProblemReply(createProblem(405, 'only-post', 'This endpoint accepts only POST.'))
-  if (incoming.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
-  if (incoming.url !== '/v1/show')
-    return toProblemReply(createProblem(404, 'no-question', 'Unknown path. Send queries to /v1/show.'))
+  if (incoming.url === aliveRoute.path) return { status: 200, type: 'application/json', body: '{}' }
+  if (incoming.url !== runQueryRoute.path)
+    return toProblemReply(
+      createProblem(404, 'no-question', `Unknown path. Send queries to ${runQueryRoute.path}.`),
+    )
   const text = await readBodyText(incoming, MAX_REQUEST_BYTES)
   if (text === undefined) return toProblemReply(createProblem(413, 'too-large', 'The query is too large.'))
   return parseQueryRequest(text) ?? toProblemReply(createProblem(400, 'malformed', 'The query is malformed.'))

@@ -6,6 +6,7 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
+import { aliveRoute, runQueryRoute } from '../../contracts/queries/routes.ts'
 import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { type HttpRequest, sendRequest } from '../../http/client/request.ts'
 import {
@@ -144,7 +145,13 @@ export class SiteClient {
   ): Promise<SiteAnswer | SiteError> {
     const headers = { authorization: `Bearer ${this.access.token}` }
     const send = () =>
-      this.send(server, { path: '/v1/show', headers, json: request, onProcessing: onAccepted, signal })
+      this.send(server, {
+        path: runQueryRoute.path,
+        headers,
+        json: request,
+        onProcessing: onAccepted,
+        signal,
+      })
     try {
       // The server may have closed a kept connection just now.
       const response = await send().catch((error: NodeJS.ErrnoException) =>
@@ -178,7 +185,7 @@ export class SiteClient {
         return
       }
       const signal = AbortSignal.timeout(this.timeouts.acceptMs)
-      this.send(this.preferred, { path: '/v1/alive', json: {}, signal })
+      this.send(this.preferred, { path: aliveRoute.path, json: {}, signal })
         .then((response) => response.on('error', () => {}).resume())
         // The next query finds another server.
         .catch(() => {})

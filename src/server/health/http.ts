@@ -1,4 +1,5 @@
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
+import { healthProbeRoute, primaryProbeRoute } from '../../contracts/cluster/health-routes.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../contracts/protocol/heartbeat-timing.ts'
 import type { HistoryStats } from '../../contracts/protocol/history-stats.ts'
 import type { QueryLatencies } from '../../contracts/protocol/query-latency.ts'
@@ -26,10 +27,10 @@ const REQUEST_TIMEOUT_MS = 5000
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
 const PROBE_PATHS: Readonly<Record<string, HealthProbe>> = {
   '/': 'primary',
-  '/primary': 'primary',
+  [primaryProbeRoute.path]: 'primary',
   '/master': 'primary',
   '/replica': 'replica',
-  '/health': 'health',
+  [healthProbeRoute.path]: 'health',
   '/liveness': 'liveness',
   '/readiness': 'readiness',
 }

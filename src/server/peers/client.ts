@@ -1,47 +1,33 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { z } from 'zod'
-import type {
-  ClusterMembership,
-  PeerPollResult,
-  ServerReport,
-} from '../../contracts/cluster/server-report.ts'
+import type { ClusterMembership, PeerPollResult } from '../../contracts/cluster/server-report.ts'
 import { unreachableReasons } from '../../contracts/messages/unreachable-reasons.ts'
+import type { PeerRoute } from '../../contracts/peers/routes.ts'
+import { peerRoutes, redisRelayRoute } from '../../contracts/peers/routes.ts'
 import {
-  BASELINE_PEER_PATH,
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
-  baselineOutcomeSchema,
-  MAX_BASELINE_RESPONSE_BYTES,
 } from '../../contracts/protocol/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
   type HistoryPeerResponse,
-  MAX_HISTORY_BODY_BYTES,
-  MAX_NOTIFIER_BODY_BYTES,
   MAX_PEER_RESPONSE_BYTES,
-  MAX_SAMPLES_BODY_BYTES,
   MEMBERSHIPS_HEADER,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   PEER_PORT,
-  peerResponseSchemas,
-  REDIS_RELAY_PATH,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
 } from '../../contracts/protocol/peer.ts'
 import { membershipListSchema } from '../../contracts/protocol/peer-report.ts'
-import {
-  SERVER_CLIENTS_PATH,
-  type ServerClients,
-  serverClientsSchema,
-} from '../../contracts/protocol/read-access.ts'
+import type { ServerClients } from '../../contracts/protocol/read-access.ts'
+import type { RouteBody } from '../../contracts/protocol/route.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
@@ -94,22 +80,15 @@ const NOTIFIER_TIMEOUT_MS = 4000 + FLUSH_TIMEOUT_MS
 /** The peer does not accept this server as a member (HTTP 403). */
 class NotAMemberError extends PeerUnreachableError {}
 
-interface PeerRequest<T> {
-  readonly path: string
+interface PeerRequest {
   /** A request without a body is a GET. */
   readonly body?: object
   readonly timeoutMs?: number
-  readonly maxBytes?: number
-  readonly schema: z.ZodType<T>
-  /** Names the expected response in errors, as in `10.0.0.6 sent an invalid report`. */
-  readonly description?: string
   /** Replaces the check against the pinned certificate. Throws to reject. */
   readonly verify?: (fingerprint: string | undefined) => void
   /** Receives the peer's membership header before the request settles, even if the peer rejects it. */
   readonly onLists?: (lists: ClusterMembership[]) => void
 }
-
-const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report, description: 'report' }
 
 /**
  * Client for the peer API, over mutual TLS. Every request has a timeout, a size limit and a response schema.
@@ -209,12 +188,9 @@ export class PeerClient {
     return this.requestReport(ip, { verify: () => {} })
   }
 
-  private async requestReport(
-    ip: string,
-    hooks: Partial<PeerRequest<ServerReport>>,
-  ): Promise<PeerPollResult> {
+  private async requestReport(ip: string, hooks: PeerRequest): Promise<PeerPollResult> {
     try {
-      const report = await this.request(ip, { ...REPORT_REQUEST, ...hooks })
+      const report = await this.request(ip, peerRoutes.report, hooks)
       if (report.ip !== ip)
         throw new Error(`${ip} returned a status report for a different server, ${report.ip}`)
       return { report }
@@ -226,7 +202,7 @@ export class PeerClient {
   /** Fetches the cluster's keys from a member. */
   async clusterKey(ip: string): Promise<SharedKeys> {
     const body = { protocol: PROTOCOL_VERSION }
-    return this.request(ip, { path: '/v1/join', body, schema: peerResponseSchemas.join, description: 'key' })
+    return this.request(ip, peerRoutes.join, { body })
   }
 
   /** Returns the fingerprint that `ip` presents, without sending a request or pinning it. */
@@ -237,7 +213,7 @@ export class PeerClient {
       throw new PeerUnreachableError(unreachableReasons.create('no-certificate', { server: ip }))
     }
     try {
-      await this.request(ip, { ...REPORT_REQUEST, timeoutMs: OPERATOR_TIMEOUT_MS, verify })
+      await this.request(ip, peerRoutes.report, { timeoutMs: OPERATOR_TIMEOUT_MS, verify })
     } catch (error) {
       if (presented === undefined) throw error
     }
@@ -246,68 +222,58 @@ export class PeerClient {
 
   /** Makes `ip` pin another member's certificate. */
   async trust(ip: string, server: string, fingerprint: string): Promise<void> {
-    await this.post(ip, '/v1/trust', { server, fingerprint }, OPERATOR_TIMEOUT_MS)
+    await this.post(ip, peerRoutes.trust, { server, fingerprint }, OPERATOR_TIMEOUT_MS)
   }
 
   /** Requests the vote of `ip` for this server. */
   async vote(ip: string, epoch: number): Promise<boolean> {
-    const request = { path: '/v1/vote', schema: peerResponseSchemas.vote, description: 'vote' }
-    const response = await this.request(ip, { ...request, body: { epoch } }).catch(() => undefined)
+    const response = await this.request(ip, peerRoutes.vote, { body: { epoch } }).catch(() => undefined)
     return response?.granted ?? false
   }
 
   /** Cancels a proposal that was made on `ip`. */
   async cancel(ip: string, id: string): Promise<void> {
-    await this.post(ip, '/v1/cancel', { id }, OPERATOR_TIMEOUT_MS)
+    await this.post(ip, peerRoutes.cancel, { id }, OPERATOR_TIMEOUT_MS)
   }
 
   /** Asks `ip` to fail over from this server, whose Redis has died, in an epoch above `epoch`. */
   async failover(ip: string, epoch: number): Promise<void> {
-    await this.post(ip, '/v1/failover', { epoch })
+    await this.post(ip, peerRoutes.failover, { epoch })
   }
 
   /** Asks `ip`, a replica of this server, to promote itself at this offset. */
   async promote(ip: string, offset: number): Promise<void> {
-    await this.post(ip, '/v1/take-over', { offset }, PROMOTE_TIMEOUT_MS)
+    await this.post(ip, peerRoutes.takeOver, { offset }, PROMOTE_TIMEOUT_MS)
   }
 
   /** Triggers a control loop round on `ip`. */
   async wakeUp(ip: string): Promise<void> {
-    await this.post(ip, '/v1/hurry')
+    await this.post(ip, peerRoutes.wakeUp, {})
   }
 
   async restartSentinel(ip: string, master: string, epoch: number): Promise<void> {
-    await this.post(ip, '/v1/renew-sentinel', { master, epoch }, SENTINEL_RESTART_TIMEOUT_MS)
+    await this.post(ip, peerRoutes.renewSentinel, { master, epoch }, SENTINEL_RESTART_TIMEOUT_MS)
   }
 
   /** Resolves once `ip` has the store on disk up to the position. */
   async flush(ip: string, position: ReplicationPosition): Promise<void> {
-    await this.post(ip, '/v1/flush', position, FLUSH_TIMEOUT_MS)
+    await this.post(ip, peerRoutes.flush, position, FLUSH_TIMEOUT_MS)
   }
 
   /** Makes `ip` keep only what precedes the damage in its data. @returns the original's path, if any */
   async acceptDataLoss(ip: string): Promise<string | undefined> {
-    const schema = peerResponseSchemas.acceptLoss
-    return (
-      await this.request(ip, { path: '/v1/accept-loss', body: {}, timeoutMs: REPAIR_TIMEOUT_MS, schema })
-    ).archive
+    const request = { body: {}, timeoutMs: REPAIR_TIMEOUT_MS }
+    return (await this.request(ip, peerRoutes.acceptLoss, request)).archive
   }
 
   /** Stages part of a backup on the master `ip`. */
   async stage(ip: string, request: RestoreStagingPeerRequest, ms: number): Promise<void> {
-    await this.post(ip, '/v1/stage', request, ms)
+    await this.post(ip, peerRoutes.stage, request, ms)
   }
 
   /** Reads or writes the notifiers' shared state on the master `ip`. */
   async notifier(ip: string, request: NotifierPeerRequest): Promise<NotifierPeerResponse> {
-    return this.request(ip, {
-      path: '/v1/notifier',
-      body: request,
-      timeoutMs: NOTIFIER_TIMEOUT_MS,
-      maxBytes: MAX_NOTIFIER_BODY_BYTES,
-      schema: peerResponseSchemas.notifier,
-      description: 'notifier response',
-    })
+    return this.request(ip, peerRoutes.notifier, { body: request, timeoutMs: NOTIFIER_TIMEOUT_MS })
   }
 
   /** Changes a replicated setting on the master `ip`. */
@@ -316,72 +282,42 @@ export class PeerClient {
     kind: K,
     edit: SettingEdit<K>,
   ): Promise<SettingWriteResult<K>> {
-    const { path, response: schema } = SETTING_WRITE_RPCS[kind]
-    return this.request(ip, { path, body: edit, timeoutMs: SETTING_TIMEOUT_MS, schema })
+    return this.request(ip, SETTING_WRITE_RPCS[kind], { body: edit, timeoutMs: SETTING_TIMEOUT_MS })
   }
 
   /** Removes decommissioned hosts on the master `ip`. */
   async decommission(ip: string, body: DecommissionPeerRequest): Promise<DecommissionPeerResponse> {
-    return this.request(ip, {
-      path: '/v1/decommission',
-      body,
-      timeoutMs: DECOMMISSION_TIMEOUT_MS,
-      schema: peerResponseSchemas.decommission,
-      description: 'decommission response',
-    })
+    return this.request(ip, peerRoutes.decommission, { body, timeoutMs: DECOMMISSION_TIMEOUT_MS })
   }
 
   /** Accepts losses, or learns the baseline, on the master `ip`. */
   async editBaseline(ip: string, body: BaselineCommand): Promise<BaselineOutcome> {
-    return this.request(ip, {
-      path: BASELINE_PEER_PATH,
+    return this.request(ip, peerRoutes.baseline, {
       body,
       timeoutMs: BASELINE_QUERY_TIMEOUT_MS + SETTING_TIMEOUT_MS,
-      maxBytes: MAX_BASELINE_RESPONSE_BYTES,
-      schema: baselineOutcomeSchema,
-      description: 'baseline response',
     })
   }
 
   /** Lists the clients of `ip` that hardening affects. */
   async listClients(ip: string): Promise<ServerClients> {
-    return this.request(ip, {
-      path: SERVER_CLIENTS_PATH,
-      timeoutMs: OPERATOR_TIMEOUT_MS,
-      schema: serverClientsSchema,
-      description: 'client list',
-    })
+    return this.request(ip, peerRoutes.clients, { timeoutMs: OPERATOR_TIMEOUT_MS })
   }
 
   /** Reads interface statistics from `ip`. */
   async stats(ip: string, request: object): Promise<object> {
-    return this.request(ip, {
-      path: '/v1/stats',
-      body: request,
-      timeoutMs: STATS_TIMEOUT_MS,
-      maxBytes: MAX_SAMPLES_BODY_BYTES,
-      schema: peerResponseSchemas.stats,
-      description: 'statistics response',
-    })
+    return this.request(ip, peerRoutes.stats, { body: request, timeoutMs: STATS_TIMEOUT_MS })
   }
 
   /** Reads history from `ip`. */
   async fetchHistory(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
-    return this.request(ip, {
-      path: '/v1/past',
-      body: request,
-      timeoutMs: HISTORY_TIMEOUT_MS,
-      maxBytes: MAX_HISTORY_BODY_BYTES,
-      schema: peerResponseSchemas.past,
-      description: 'history response',
-    })
+    return this.request(ip, peerRoutes.history, { body: request, timeoutMs: HISTORY_TIMEOUT_MS })
   }
 
   /** Opens a connection to the Redis of `ip` through its cts-auth. */
   async connectToRedis(ip: string): Promise<Socket> {
     const refusal = new Error(`${ip} did not relay the connection to its Redis`)
     const response = await sendRequest(this.getDestination(ip), {
-      path: REDIS_RELAY_PATH,
+      path: redisRelayRoute.path,
       headers: { [SENDER_HEADER]: this.address, connection: 'upgrade', upgrade: 'redis' },
       timeouts: { totalMs: CONNECT_TIMEOUT_MS },
       createTimeoutError: () => refusal,
@@ -395,20 +331,25 @@ export class PeerClient {
     this.pool.close()
   }
 
-  private getDestination(ip: string, verify?: PeerRequest<unknown>['verify']): Destination {
+  private getDestination(ip: string, verify?: PeerRequest['verify']): Destination {
     const verifyPin = (fingerprint: string | undefined) =>
       verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)
     return this.pool.getDestination(ip, PEER_PORT, verify ?? verifyPin)
   }
 
-  private async post(ip: string, path: string, body = {}, timeoutMs = PEER_TIMEOUT_MS): Promise<void> {
-    await this.request(ip, { path, body, timeoutMs, schema: peerResponseSchemas.done })
+  private async post<R extends PeerRoute>(
+    ip: string,
+    route: R,
+    body: RouteBody<R> & object,
+    timeoutMs = PEER_TIMEOUT_MS,
+  ): Promise<void> {
+    await this.request(ip, route, { body, timeoutMs })
   }
 
   /** Rejects with PeerUnreachableError if the peer does not respond. */
-  private async request<T>(ip: string, request: PeerRequest<T>): Promise<T> {
-    const { path, body, schema, description = 'response', verify, onLists } = request
-    const { timeoutMs = PEER_TIMEOUT_MS, maxBytes = MAX_PEER_RESPONSE_BYTES } = request
+  private async request<T>(ip: string, route: PeerRoute<T>, request: PeerRequest): Promise<T> {
+    const { path, response, responseName = 'response', maxResponseBytes = MAX_PEER_RESPONSE_BYTES } = route
+    const { body, timeoutMs = PEER_TIMEOUT_MS, verify, onLists } = request
     try {
       const incoming = await sendRequest(this.getDestination(ip, verify), {
         path,
@@ -420,12 +361,12 @@ export class PeerClient {
       })
       // Save the socket now: once the response ends, it is detached and returned to the pool.
       const { socket, headers } = incoming
-      const text = await readResponseBody(incoming, maxBytes, ip)
+      const text = await readResponseBody(incoming, maxResponseBytes, ip)
       const lists = headers[MEMBERSHIPS_HEADER]
       if (typeof lists === 'string')
         onLists?.(parseJsonWithSchema(membershipListSchema, lists, `${ip} sent an invalid membership header`))
       if (incoming.statusCode !== 200) throw toPeerError(ip, incoming, text)
-      const value = parseJsonWithSchema(schema, text, `${ip} sent an invalid ${description}`)
+      const value = parseJsonWithSchema(response, text, `${ip} sent an invalid ${responseName}`)
       // Only after a success: for a rejected connection, `onLost` would cause endless immediate retries.
       if (!socket.listeners('close').includes(this.onLost)) socket.once('close', this.onLost)
       return value

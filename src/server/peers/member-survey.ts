@@ -1,4 +1,6 @@
+import { primaryProbeRoute } from '../../contracts/cluster/health-routes.ts'
 import { HEALTH_PORT } from '../../contracts/protocol/local-api.ts'
+import type { Route } from '../../contracts/protocol/route.ts'
 import { fetchProbeStatus } from '../../http/client/health-probe.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -35,11 +37,13 @@ export async function surveyMembers({
   const running = others.filter(
     (ip, i) => ip === original || (shown[i] !== undefined && shown[i] === state.pin(ip)),
   )
-  const acceptsWrites = (await Promise.all(running.map((ip) => probeMember(ip, '/primary')))).includes(true)
+  const acceptsWrites = (await Promise.all(running.map((ip) => probeMember(ip, primaryProbeRoute)))).includes(
+    true,
+  )
   return { running, absent: others.filter((ip) => !running.includes(ip)), original, acceptsWrites }
 }
 
 /** Returns true if the member passes this health probe. */
-export async function probeMember(host: string, path: '/primary' | '/health'): Promise<boolean> {
+export async function probeMember(host: string, { path }: Route): Promise<boolean> {
   return (await fetchProbeStatus({ host, port: HEALTH_PORT, path }, PROBE_TIMEOUT_MS)) === 200
 }

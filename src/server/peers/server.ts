@@ -4,33 +4,28 @@ import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
 import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { errorToProblem, validateRequest } from '../../contracts/messages/error-http.ts'
+import { errorToProblem } from '../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../contracts/messages/problem.ts'
-import {
-  BASELINE_PEER_PATH,
-  type BaselineCommand,
-  type BaselineOutcome,
-  baselineCommandSchema,
-} from '../../contracts/protocol/baseline-commands.ts'
+import type { PeerRoute } from '../../contracts/peers/routes.ts'
+import { peerRoutes, redisRelayRoute } from '../../contracts/peers/routes.ts'
+import type { BaselineCommand, BaselineOutcome } from '../../contracts/protocol/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
-  MAX_NOTIFIER_BODY_BYTES,
-  MAX_RESTORE_STAGING_BODY_BYTES,
   MEMBERSHIPS_HEADER,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
-  peerRequestSchemas,
-  REDIS_RELAY_PATH,
+  type peerRequestSchemas,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
 } from '../../contracts/protocol/peer.ts'
 import { encodeServerReport } from '../../contracts/protocol/peer-report.ts'
-import { SERVER_CLIENTS_PATH, type ServerClients } from '../../contracts/protocol/read-access.ts'
+import type { ServerClients } from '../../contracts/protocol/read-access.ts'
+import type { Route, RouteInput } from '../../contracts/protocol/route.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
@@ -43,6 +38,7 @@ import {
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { parseRouteBody } from '../../http/serve-route.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { Logger } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
@@ -69,8 +65,9 @@ const CONNECTION_LIMITS = {
   requestsPerSecond: 1000,
 }
 const INVALID_REQUEST = 'invalid peer request'
-/** All that a server may use while it is only proposed as a member: its admission can still be canceled. */
-const PROPOSED_SERVER_ROUTES: readonly string[] = ['/v1/report', '/v1/hurry', '/v1/cancel']
+const PROPOSED_SERVER_PATHS: readonly string[] = Object.values<PeerRoute>(peerRoutes)
+  .filter((route) => route.isOpenToProposed)
+  .map((route) => route.path)
 
 /** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
@@ -149,7 +146,7 @@ export function createPeerServer(
     const source = getRemoteAddress(raw.socket)
     verifyPeerCertificate(state, ip, getPeerFingerprint(raw.socket), handlers.candidates, ip === source)
     sources.record(ip, source)
-    if (!PROPOSED_SERVER_ROUTES.includes(route)) requireMember(ip)
+    if (!PROPOSED_SERVER_PATHS.includes(route)) requireMember(ip)
   }
   server.addHook('onRequest', async (request, reply) => {
     const ip = getSender(request)
@@ -161,8 +158,8 @@ export function createPeerServer(
   const relayed = new Set<Socket>()
   server.server.on('upgrade', (raw: IncomingMessage, socket: Socket) => {
     try {
-      if (raw.url !== REDIS_RELAY_PATH) throw new Error('no such route')
-      authenticate(raw, REDIS_RELAY_PATH)
+      if (raw.url !== redisRelayRoute.path) throw new Error('no such route')
+      authenticate(raw, redisRelayRoute.path)
     } catch {
       socket.destroy()
       return
@@ -186,58 +183,58 @@ export function createPeerServer(
       .type('text/plain')
       .send(problem.detail)
   })
-  /** Adds a POST route with a validated body. A handler without a result responds with an empty object. */
-  const post = <T>(
-    path: string,
-    schema: z.ZodType<T>,
-    handle: (body: T, sender: { ip: string; raw: FastifyRequest['raw'] }) => unknown,
-    bodyLimit?: number,
-  ) =>
-    server.post(path, bodyLimit === undefined ? {} : { bodyLimit }, async (request) => {
-      const body = validateRequest(schema, request.body, INVALID_REQUEST)
-      return (await handle(body, { ip: getSender(request), raw: request.raw })) ?? {}
+  /** Registers a route. A handler without a result responds with an empty object. */
+  const serve = <R extends Route & Pick<PeerRoute, 'method'>>(
+    route: R,
+    handle: (input: RouteInput<R>, sender: { ip: string; raw: FastifyRequest['raw'] }) => unknown,
+  ) => {
+    const { path, method = 'POST', maxBodyBytes } = route
+    server.route({
+      method,
+      url: path,
+      ...(maxBodyBytes && { bodyLimit: maxBodyBytes }),
+      async handler(request) {
+        const input = parseRouteBody(route, request.body, INVALID_REQUEST)
+        return (await handle(input, { ip: getSender(request), raw: request.raw })) ?? {}
+      },
     })
-  const schemas = peerRequestSchemas
-  server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
-  post('/v1/join', schemas.join, ({ protocol }, { ip }) => handlers.clusterKey(ip, protocol))
-  post('/v1/vote', schemas.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
-  post('/v1/cancel', schemas.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
-  server.post('/v1/failover', async (request) => {
-    await handlers.failover(
-      getSender(request),
-      validateRequest(schemas.failover, request.body ?? {}, INVALID_REQUEST).epoch,
-    )
-    return {}
+  }
+  serve(peerRoutes.report, async () => encodeServerReport(await handlers.report()))
+  serve(peerRoutes.join, ({ protocol }, { ip }) => handlers.clusterKey(ip, protocol))
+  serve(peerRoutes.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
+  serve(peerRoutes.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
+  serve(peerRoutes.failover, async ({ epoch }, { ip }) => {
+    await handlers.failover(ip, epoch)
   })
-  post('/v1/take-over', schemas.takeOver, ({ offset }, { ip, raw }) =>
+  serve(peerRoutes.takeOver, ({ offset }, { ip, raw }) =>
     handlers.promote(ip, offset, () => !raw.socket.destroyed),
   )
-  post('/v1/renew-sentinel', schemas.renewSentinel, ({ master, epoch }) => {
+  serve(peerRoutes.renewSentinel, ({ master, epoch }) => {
     requireMember(master)
     return handlers.restartSentinel(master, epoch)
   })
-  post('/v1/trust', schemas.trust, ({ server: member, fingerprint }, { ip }) => {
+  serve(peerRoutes.trust, ({ server: member, fingerprint }, { ip }) => {
     state.requireMember()
     if (!handlers.candidates().includes(member)) requireMember(member)
     handlers.trust(member, fingerprint, ip)
   })
-  post('/v1/flush', schemas.flush, (position) => handlers.flush(position))
-  server.post('/v1/accept-loss', async () => ({ archive: await handlers.acceptDataLoss() }))
-  post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_RESTORE_STAGING_BODY_BYTES)
-  post('/v1/notifier', schemas.notifier, (body) => handlers.notifier(body), MAX_NOTIFIER_BODY_BYTES)
-  post('/v1/decommission', schemas.decommission, (body) => handlers.decommission(body))
+  serve(peerRoutes.flush, (position) => handlers.flush(position))
+  serve(peerRoutes.acceptLoss, async () => ({ archive: await handlers.acceptDataLoss() }))
+  serve(peerRoutes.stage, (request) => handlers.stage(request))
+  serve(peerRoutes.notifier, (request) => handlers.notifier(request))
+  serve(peerRoutes.decommission, (removal) => handlers.decommission(removal))
   for (const kind of Object.keys(SETTING_WRITE_RPCS) as SettingKind[]) {
     const { path, request, bodyLimit } = SETTING_WRITE_RPCS[kind]
-    post<SettingEdit<SettingKind>>(path, request, (edit) => handlers.writeSetting(kind, edit), bodyLimit)
+    const schema: z.ZodType<SettingEdit<SettingKind>> = request
+    serve({ path, schema: () => schema, ...(bodyLimit && { maxBodyBytes: bodyLimit }) }, (edit) =>
+      handlers.writeSetting(kind, edit),
+    )
   }
-  post(BASELINE_PEER_PATH, baselineCommandSchema, (body) => handlers.editBaseline(body))
-  post('/v1/stats', schemas.stats, (body) => handlers.stats(body))
-  post('/v1/past', schemas.past, (body) => handlers.readHistory(body))
-  server.get(SERVER_CLIENTS_PATH, () => handlers.listClients())
-  server.post('/v1/hurry', async () => {
-    handlers.wakeUp()
-    return {}
-  })
+  serve(peerRoutes.baseline, (command) => handlers.editBaseline(command))
+  serve(peerRoutes.stats, (request) => handlers.stats(request))
+  serve(peerRoutes.history, (request) => handlers.readHistory(request))
+  serve(peerRoutes.clients, () => handlers.listClients())
+  serve(peerRoutes.wakeUp, () => void handlers.wakeUp())
   return server as FastifyInstance<Server>
 }
 

@@ -75,7 +75,7 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/notifier': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   'src/container': ['http', 'contracts', 'config', 'platform', 'text'],
-  'src/support': ['http', 'store', 'config', 'platform'],
+  'src/support': ['contracts', 'http', 'store', 'config', 'platform'],
   'src/stats': ['http', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/history': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   // The model does no I/O, and each of its directories builds on those before it.

@@ -4,17 +4,14 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { createConsoleListener } from '../../../src/console/handler.ts'
+import { historyStatsRoute, reportCorruptChunkRoute } from '../../../src/contracts/history/routes.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
-import {
-  HISTORY_STATS_PATH,
-  REPORT_CORRUPT_CHUNK_PATH,
-} from '../../../src/contracts/protocol/history-stats.ts'
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/contracts/protocol/local-api.ts'
 import { PEER_PORT } from '../../../src/contracts/protocol/peer.ts'
+import { networkMetricsRoute } from '../../../src/contracts/queries/routes.ts'
 import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { METRICS_PATH } from '../../../src/query/metrics/endpoint.ts'
 import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../../src/query/service/scheduler.ts'
@@ -67,10 +64,10 @@ export async function listRouteFacts(): Promise<string[]> {
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
     ...(await listFastifyRoutes('peer', () => createPeerServer(deps, deps, deps))),
     ...(await listFastifyRoutes('health', () => createHealthServer(deps))),
-    ...[HISTORY_STATS_PATH, REPORT_CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
+    ...[historyStatsRoute.path, reportCorruptChunkRoute.path].map((path) => `route history POST ${path}`),
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
-    `route netqd GET ${METRICS_PATH}`,
+    `route netqd GET ${networkMetricsRoute.path}`,
     ...(await probeRoutes('influxdb', influxProxy.handle.bind(influxProxy), ['GET /ping', 'GET /query'])),
     ...(await probeRoutes('console', createConsoleListener(deps), CONSOLE_ROUTES)),
   ]

@@ -10,6 +10,7 @@ import {
   listDoubts,
 } from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatWaits } from '../../../src/contracts/alerts/waits.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
@@ -38,7 +39,9 @@ export function AlertDetail({ id }: { readonly id: string }) {
   const listed = poll.data?.alerts.find((alert) => Number(alert.id) === Number(id))
   const search = { 'alert-id': id, between: `${SEARCH_DAYS}d`, and: 'now' }
   const isUnlisted = isValid && poll.data !== undefined && !listed
-  const archive = useFetch<AlertsResponse>(isUnlisted ? buildUrl('/api/v1/alerts', search, '') : undefined)
+  const archive = useFetch<AlertsResponse>(
+    isUnlisted ? buildUrl(toRestPath('alerts'), search, '') : undefined,
+  )
   if (!isValid)
     return <WarningBanner messages={['Invalid alert ID. Use a number, as in /alerts/12.']} level="bad" />
   const alert = listed ?? archive.data?.alerts[0]
@@ -224,7 +227,7 @@ function ConditionRow({ condition, alert, around }: ConditionRowProps) {
 /** A pending alert has no range yet. */
 function OnsetChanges({ alert }: { readonly alert: ApiAlert }) {
   const { from, to } = getOnsetRange(alert)
-  const url = buildUrl('/api/v1/key-changes', { between: from, and: to }, '')
+  const url = buildUrl(toRestPath('key-changes'), { between: from, and: to }, '')
   const state = useFetch<KeyChangesResponse>(alert.firedAt === null ? undefined : url)
   if (alert.firedAt === null) return null
   return (

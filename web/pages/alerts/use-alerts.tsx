@@ -1,6 +1,7 @@
 import { type ComponentChildren, createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { AlertsResponse } from '../../../src/contracts/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { type PollState, usePolling } from '../../lib/api.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
@@ -13,7 +14,11 @@ const LiveResponseContext = createContext<AlertsResponse | undefined>(undefined)
 
 /** Runs the one poll of the current alerts that the header and all pages share. */
 export function LiveAlertsProvider({ children }: { readonly children: ComponentChildren }) {
-  const poll = usePolling<AlertsResponse>('/api/v1/alerts?all=true', POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
+  const poll = usePolling<AlertsResponse>(
+    `${toRestPath('alerts')}?all=true`,
+    POLL_INTERVAL_MS,
+    REQUEST_TIMEOUT_MS,
+  )
   return (
     <LiveAlertsContext.Provider value={poll}>
       <LiveResponseContext.Provider value={poll.data}>{children}</LiveResponseContext.Provider>
@@ -31,7 +36,7 @@ export const useLiveAlertsResponse = () => useContext(LiveResponseContext)
 export function useAlerts(): PollState<AlertsResponse> {
   const { around } = useLocation()
   const live = useLiveAlerts()
-  const url = around && buildUrl('/api/v1/alerts', { all: 'true' }, around)
+  const url = around && buildUrl(toRestPath('alerts'), { all: 'true' }, around)
   const past = useQuery<AlertsResponse>(url, POLL_INTERVAL_MS, true)
   return around === undefined ? live : past
 }

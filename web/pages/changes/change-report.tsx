@@ -7,6 +7,7 @@ import {
   listReportParts,
 } from '../../../src/contracts/change-gate/format.ts'
 import type { GateFinding } from '../../../src/contracts/change-gate/report.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { HostLink, LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
@@ -27,7 +28,7 @@ export const LEVELS = {
 const toIsoTime = (seconds: number) => new Date(Math.round(1000 * seconds)).toISOString()
 
 export function ChangeReport({ name }: { readonly name: string }) {
-  const url = `/api/v1/change-report?change-name=${encodeURIComponent(name)}`
+  const url = `${toRestPath('change-report')}?change-name=${encodeURIComponent(name)}`
   const { data, error } = useQuery<ChangeJson>(url, POLL_INTERVAL_MS, false)
   const zone = useTimeZone()
   const isUnknown = error?.code === 'unknown-change'

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { ChangeSummaryJson } from '../../../src/contracts/change-gate/change.ts'
 import type { AdminAction } from '../../../src/contracts/protocol/console-api.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
@@ -46,7 +47,7 @@ function ChangeList() {
   const [isBeginning, setBeginning] = useState(false)
   const mayOperate = useMayOperate()
   const { data, error } = useQuery<{ changes: ChangeSummaryJson[] }>(
-    '/api/v1/change-list',
+    toRestPath('change-list'),
     POLL_INTERVAL_MS,
     false,
   )

@@ -1,4 +1,5 @@
 import { useEffect } from 'preact/hooks'
+import { consoleClusterRoute } from '../../../src/contracts/console/routes.ts'
 import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { rememberPeerServers, type StatusLevel } from '../../components/common.tsx'
 import { type PollState, usePolling } from '../../lib/api.ts'
@@ -19,7 +20,7 @@ export const HEALTH_LEVELS: Readonly<Record<ConsoleClusterStatus['state'], Statu
 
 /** Polls the status of the servers, and remembers the peers for the time that this server is unreachable. */
 export function useClusterStatus(intervalMs: number, timeoutMs: number): PollState<ConsoleClusterStatus> {
-  const poll = usePolling<ConsoleClusterStatus>('/console/cluster', intervalMs, timeoutMs)
+  const poll = usePolling<ConsoleClusterStatus>(consoleClusterRoute.path, intervalMs, timeoutMs)
   const { data } = poll
   const peers = data?.servers.map(({ server }) => server).filter((server) => server !== data.self)
   useEffect(() => peers && rememberPeerServers(peers), [peers?.join()])

@@ -4,6 +4,7 @@ import type {
   ConsoleServerStatus,
 } from '../../../src/contracts/protocol/console-api.ts'
 import { type AdminAction, CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { formatEndpoint } from '../../../src/text/net/endpoint.ts'
@@ -84,7 +85,7 @@ function LiveCluster() {
 
 /** Maps server addresses to hostnames, for the servers whose agents report those addresses. */
 function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
-  const url = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
+  const url = servers.length === 0 ? undefined : `${toRestPath('resolve')}?addresses=${servers.join()}`
   const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(url)
   return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
 }

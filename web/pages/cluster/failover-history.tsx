@@ -1,4 +1,5 @@
 import { useCallback } from 'preact/hooks'
+import { consoleMasterChangesRoute } from '../../../src/contracts/console/routes.ts'
 import type { ConsoleMasterChanges } from '../../../src/contracts/protocol/console-api.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
@@ -19,7 +20,7 @@ function useMasterChanges(master?: string): PollState<ConsoleMasterChanges> {
     },
     [master],
   )
-  return usePolling<ConsoleMasterChanges>('/console/changes', chooseIntervalMs, POLL_INTERVAL_MS)
+  return usePolling<ConsoleMasterChanges>(consoleMasterChangesRoute.path, chooseIntervalMs, POLL_INTERVAL_MS)
 }
 
 /** The failovers that led to the current master. */

@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'
@@ -37,7 +38,11 @@ function HostConfigDiff({ rows, range, isEager }: ConfigDiffProps & { readonly i
   const wantsContext = isEager || isRequested
   const toUrl = (seconds: number) =>
     wantsContext
-      ? buildUrl('/api/v1/running-config', { hostname }, new Date(Math.round(seconds * 1000)).toISOString())
+      ? buildUrl(
+          toRestPath('running-config'),
+          { hostname },
+          new Date(Math.round(seconds * 1000)).toISOString(),
+        )
       : undefined
   const before = useFetch<ConfigResponse>(toUrl(range.from))
   const after = useFetch<ConfigResponse>(toUrl(range.to))

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchState, useFetch } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
@@ -32,7 +33,7 @@ export function useComparison({ from, to, hostname, table }: ComparisonParams): 
   const toUrl = (start: string, extra: UrlParams = {}) => {
     const selection = table === '' ? {} : { [table]: 'true' }
     return buildUrl(
-      '/api/v1/diff',
+      toRestPath('diff'),
       { ...selection, 'text-time': start, 'text-endtime': to, hostname, ...extra },
       '',
     )

@@ -1,4 +1,5 @@
 import { useMemo } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/text/net/typed-address.ts'
 import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
@@ -28,7 +29,7 @@ interface EventsResponse extends ApiResponse {
 /** Returns undefined if the range is invalid. */
 function buildEventsUrl(span: string, level: string, around: string | undefined): string | undefined {
   const range = toRangeParams(span, around)
-  return range && buildUrl('/api/v1/events', { level, ...range }, '')
+  return range && buildUrl(toRestPath('events'), { level, ...range }, '')
 }
 
 /** Lists the events up to now or the selected time. */

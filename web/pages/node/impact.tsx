@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import {
@@ -56,7 +57,7 @@ export function ImpactPage() {
   const port = search.get('interface') ?? ''
   const others = search.get('with') ?? ''
   const toUrl = (query: string, params: UrlParams) =>
-    hostname === '' ? undefined : buildUrl(`/api/v1/${query}`, params)
+    hostname === '' ? undefined : buildUrl(toRestPath(query), params)
   const { data, error, loading } = useFetch<ImpactResponse>(
     toUrl('impact', toFailureParams(hostname, port, others)),
   )

@@ -1,6 +1,8 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo, useRef } from 'preact/hooks'
+import { consoleClusterRoute } from '../../../src/contracts/console/routes.ts'
 import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
@@ -41,8 +43,8 @@ export function PortSection({
   const { path, search } = useLocation()
   const end = useSelectedTime()
   const links = useNodeQuery('interfaces', { hostname }, POLL_INTERVALS_MS.interfaces)
-  const addresses = useFetch<ApiResponse>(buildUrl('/api/v1/ip-addresses', { hostname }))
-  const cluster = useFetch<ConsoleClusterStatus>('/console/cluster')
+  const addresses = useFetch<ApiResponse>(buildUrl(toRestPath('ip-addresses'), { hostname }))
+  const cluster = useFetch<ConsoleClusterStatus>(consoleClusterRoute.path)
   // The store keeps counters for a day at most, and the database for weeks.
   const pastRange = end !== undefined &&
     hasDatabase && { between: formatIsoSeconds(end - PAST_TRAFFIC_MS), and: formatIsoSeconds(end) }

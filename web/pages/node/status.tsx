@@ -6,6 +6,7 @@ import {
   isOutdated,
   listDoubts,
 } from '../../../src/contracts/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
@@ -65,7 +66,7 @@ export function NodeStatus({ hostname, agent }: StatusProps) {
 /** Runs the checks once, and on request. In a large network it only offers to. */
 function NodeChecks({ hostname }: Pick<StatusProps, 'hostname'>) {
   const [requestCount, setRequestCount] = useState(0)
-  const agents = useFetch<{ count: number }>(buildUrl('/api/v1/agents', { count: 'true' }))
+  const agents = useFetch<{ count: number }>(buildUrl(toRestPath('agents'), { count: 'true' }))
   const isSmall = agents.data !== undefined && agents.data.count <= MAX_AUTO_CHECKED_NODES
   return (
     <section class="node-checks" aria-label="Checks">
@@ -94,7 +95,7 @@ function CheckResults({
   const { around } = useLocation()
   const [startedAt] = useState(getServerTime)
   const isRecent = useReferenceTime() - startedAt < MAX_CHECK_AGE_MS
-  const { data, error } = useFetch<ApiResponse>(buildUrl('/api/v1/check-all', { hostname }))
+  const { data, error } = useFetch<ApiResponse>(buildUrl(toRestPath('check-all'), { hostname }))
   if (!data && !error) return <LoadingIndicator />
   const results = data ? getResponseRows(data, 'checks') : []
   const failed = results.filter(({ verdict }) => verdict === 'failed')

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import type { PollState } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
@@ -30,7 +31,7 @@ export function useNodeQuery(
   intervalMs: number,
 ): PollState<ApiResponse> {
   const { around } = useLocation()
-  const url = name && buildUrl(`/api/v1/${name}`, params, 'between' in params ? '' : (around ?? ''))
+  const url = name && buildUrl(toRestPath(name), params, 'between' in params ? '' : (around ?? ''))
   return useQuery<ApiResponse>(url, intervalMs, around !== undefined)
 }
 

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
 import { listOutageFacts, listPathCells } from '../../../src/contracts/outages/outage-text.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { type FetchError, fetchOrThrow, useFetch } from '../../lib/api.ts'
@@ -10,7 +11,7 @@ import { buildUrl } from '../../lib/router.ts'
 import { GapList, type OutagesResponse, useTimeFormatter } from './outage-parts.tsx'
 
 export function OutageDetail({ id }: { readonly id: string }) {
-  const url = buildUrl('/api/v1/outages', { 'outage-id': id }, '')
+  const url = buildUrl(toRestPath('outages'), { 'outage-id': id }, '')
   const { data, error, loading } = useFetch<OutagesResponse>(url)
   const [saveError, setSaveError] = useState<FetchError>()
   const formatTime = useTimeFormatter()

@@ -4,6 +4,7 @@ import {
   formatLength,
   formatStart,
 } from '../../../src/contracts/outages/outage-text.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
@@ -39,7 +40,7 @@ function OutageOverview() {
   const hostname = search.get('hostname') ?? ''
   const range = toRangeParams(span, around)
   const { data, error, loading } = useFetch<OutagesResponse>(
-    range && buildUrl('/api/v1/outages', { ...range, hostname }, ''),
+    range && buildUrl(toRestPath('outages'), { ...range, hostname }, ''),
   )
   return (
     <section class="outages-page" aria-busy={range !== undefined && loading}>

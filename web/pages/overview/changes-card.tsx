@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
 import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'
@@ -14,7 +15,7 @@ export function ChangesCard() {
   const until = around === undefined ? undefined : resolveSelectedTime(around)
   const range =
     until === undefined ? {} : { between: formatIsoSeconds(until - HOUR_MS), and: formatIsoSeconds(until) }
-  const url = buildUrl('/api/v1/key-changes', range, '')
+  const url = buildUrl(toRestPath('key-changes'), range, '')
   const state = useQuery<KeyChangesResponse>(url, POLL_INTERVAL_MS, until !== undefined)
   return (
     <OverviewCard title="Recent changes" to="/network/changes" linkText="All changes">

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { PageLink } from '../../components/common.tsx'
 import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'
@@ -16,7 +17,7 @@ export function Coverage({
   readonly isPast: boolean
   readonly isDeferred: boolean
 }) {
-  const url = isDeferred ? undefined : buildUrl('/api/v1/endpoints', { summary: 'true' })
+  const url = isDeferred ? undefined : buildUrl(toRestPath('endpoints'), { summary: 'true' })
   const { data, error } = useQuery<EndpointsResponse>(url, getEndpointsIntervalMs(nodeCount), isPast)
   if (error) return <p>The number of verified endpoints is unknown.</p>
   if (!data) return <p>Counting the verified endpoints.</p>

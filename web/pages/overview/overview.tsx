@@ -14,6 +14,7 @@ import {
   type NetworkVerdict,
   selectCheckResults,
 } from '../../../src/contracts/alerts/network-verdict.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type PollState, useSession } from '../../lib/api.ts'
@@ -45,14 +46,14 @@ export function OverviewPage() {
   const isPast = around !== undefined
   const { administers } = useSession()
   const alerts = useAlerts()
-  const agents = useQuery<AgentsResponse>(buildUrl('/api/v1/agents'), AGENTS_POLL_INTERVAL_MS, isPast)
+  const agents = useQuery<AgentsResponse>(buildUrl(toRestPath('agents')), AGENTS_POLL_INTERVAL_MS, isPast)
   const [requestedTime, setRequestedTime] = useState<string>()
   // Counting the paths of a large network takes a core for seconds, which the map needs first.
   const [hasMap, setHasMap] = useState(false)
   const nodeCount = agents.data?.agents.length ?? 0
   const isLarge = nodeCount > MAX_AGENTS_CHECKED_UNASKED
   const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
-  const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
+  const checksUrl = runsChecks ? buildUrl(toRestPath('check-all')) : undefined
   const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
   const cluster = useClusterStatus(CLUSTER_POLL_INTERVAL_MS, CLUSTER_POLL_INTERVAL_MS)
   const inputs = { alerts, agents, ...(isPast ? { pastChecks } : { cluster }) }

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
@@ -46,7 +47,7 @@ interface SiteFinding extends SitesFinding {
 /** Searches each site by itself, because hostnames and addresses may repeat between sites. */
 export async function findAtSites(search: SiteSearch): Promise<SitesFinding> {
   const { query, text, selection, timeParams, fetchJson } = search
-  const agentsUrl = `/api/v1/agents?${new URLSearchParams({ site: selection, ...timeParams })}`
+  const agentsUrl = `${toRestPath('agents')}?${new URLSearchParams({ site: selection, ...timeParams })}`
   const agents = (await fetchJson(agentsUrl)) as SitesResponse
   // One request serves all sites, and does not wait again for those that gave no answer.
   const site = agents.sites.flatMap((one) => (describeSiteFailure(one) ? [] : one.site)).join(',')

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'
 import type { ApiNote } from '../../lib/notes.ts'
 
@@ -183,7 +184,7 @@ export class SearchReader {
   }
 
   private request<T>(query: string, params: Params): Promise<readonly T[]> {
-    const url = `/api/v1/${query}?${new URLSearchParams({ ...params, ...this.timeParams })}`
+    const url = `${toRestPath(query)}?${new URLSearchParams({ ...params, ...this.timeParams })}`
     if (!this.responses.has(url)) this.responses.set(url, this.fetchRows(query, url))
     return this.responses.get(url) as Promise<readonly T[]>
   }

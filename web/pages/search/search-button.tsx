@@ -1,4 +1,5 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { fetchConsoleJson } from '../../lib/api.ts'
 import { buildUrl, navigate } from '../../lib/router.ts'
 import { listSuggestions, parseSearch, SEARCH_HINT } from './query.ts'
@@ -58,7 +59,7 @@ function SearchDialog({ onClose }: { readonly onClose: () => void }) {
   const [hostnames, setHostnames] = useState<readonly string[] | null>([])
   useLayoutEffect(() => dialog.current!.showModal(), [])
   useEffect(() => {
-    fetchConsoleJson<{ agents: { hostname: string }[] }>(buildUrl('/api/v1/agents')).then(
+    fetchConsoleJson<{ agents: { hostname: string }[] }>(buildUrl(toRestPath('agents'))).then(
       ({ agents }) => setHostnames(agents.map(({ hostname }) => hostname)),
       () => setHostnames(null),
     )

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
@@ -102,7 +103,7 @@ interface SearchProps {
 
 /** The agents name the hosts, tell whose data is stale, and resolve the selected time. */
 function AgentLoader(props: SearchProps) {
-  const { data, error } = useFetch<AgentsResponse>(buildUrl('/api/v1/agents'))
+  const { data, error } = useFetch<AgentsResponse>(buildUrl(toRestPath('agents')))
   if (error) return <RequestFailure error={error} message={`The search failed: ${error.message}`} />
   return data ? <SearchResults {...props} response={data} /> : <LoadingIndicator />
 }

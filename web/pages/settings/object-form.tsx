@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { consoleConfigurationRoute } from '../../../src/contracts/console/routes.ts'
 import {
   type ApplyRequest,
   type ApplyResult,
@@ -18,8 +19,6 @@ import {
   readField,
   selectObjectSchema,
 } from './form-model.ts'
-
-export const CONFIGURATION_URL = '/console/configuration'
 
 export interface ObjectEdit {
   readonly do: 'add' | 'set' | 'delete'
@@ -59,7 +58,10 @@ export function ObjectForm({ what, section, edit, onClose }: ObjectFormProps) {
     setBusy(true)
     setError(undefined)
     setPreview(undefined)
-    fetchConsoleJson<ApplyResult>(CONFIGURATION_URL, { method: 'POST', body: JSON.stringify(request) })
+    fetchConsoleJson<ApplyResult>(consoleConfigurationRoute.path, {
+      method: 'POST',
+      body: JSON.stringify(request),
+    })
       .then(dryRun ? setPreview : onClose, ({ message }: Error) => setError(message))
       .finally(() => setBusy(false))
   }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { consoleConfigurationRoute } from '../../../src/contracts/console/routes.ts'
 import {
   type ApplyResult,
   type FormSchema,
@@ -9,7 +10,7 @@ import { LoadingIndicator, PageLink, WarningBanner } from '../../components/comm
 import { useFetch, useSession } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { formatValue, listObjects } from './form-model.ts'
-import { CONFIGURATION_URL, type ObjectEdit, ObjectForm } from './object-form.tsx'
+import { type ObjectEdit, ObjectForm } from './object-form.tsx'
 import { SetupSteps } from './setup-steps.tsx'
 
 const MAX_LISTED_OBJECTS = 100
@@ -28,8 +29,8 @@ export function SettingsPage() {
 function Sections() {
   const { path, around } = useLocation()
   const [revision, setRevision] = useState(0)
-  const schema = useFetch<FormSchema>(`${CONFIGURATION_URL}/schema`)
-  const configuration = useFetch<Readonly<Record<string, unknown>>>(CONFIGURATION_URL, revision)
+  const schema = useFetch<FormSchema>(`${consoleConfigurationRoute.path}/schema`)
+  const configuration = useFetch<Readonly<Record<string, unknown>>>(consoleConfigurationRoute.path, revision)
   const error = schema.error ?? configuration.error
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
   if (!schema.data || !configuration.data) return <LoadingIndicator />

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { AgentsResponse } from '../../../src/contracts/alerts/network-verdict.ts'
 import { FIXED_BY_HARDEN, mayLockOut } from '../../../src/contracts/messages/hardening.ts'
 import type { AdminAction } from '../../../src/contracts/protocol/console-api.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { PageLink, StatusBadge } from '../../components/common.tsx'
@@ -51,7 +52,11 @@ interface SetupStepsProps {
 /** The steps of `netq setup`. */
 export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
   const [action, setAction] = useState<AdminAction>()
-  const { data, error } = usePolling<AgentsResponse>('/api/v1/agents', POLL_INTERVAL_MS, 5 * POLL_INTERVAL_MS)
+  const { data, error } = usePolling<AgentsResponse>(
+    toRestPath('agents'),
+    POLL_INTERVAL_MS,
+    5 * POLL_INTERVAL_MS,
+  )
   const fresh = error ? undefined : data?.agents.filter(({ status }) => status === 'Fresh').length
   const [revision, setRevision] = useState(0)
   const findings = useSecurityFindings(revision)

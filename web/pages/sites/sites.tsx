@@ -1,4 +1,5 @@
 import { isOutdated } from '../../../src/contracts/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useLocation } from '../../lib/router.ts'
@@ -11,8 +12,8 @@ const POLL_INTERVAL_MS = 10_000
 /** One tile per site, always for the present. */
 export function SitesPage() {
   const { around } = useLocation()
-  const agents = useQuery<SitesResponse>('/api/v1/agents?site=all', POLL_INTERVAL_MS, false)
-  const alerts = useQuery<SitesResponse>('/api/v1/alerts?site=all', POLL_INTERVAL_MS, false)
+  const agents = useQuery<SitesResponse>(`${toRestPath('agents')}?site=all`, POLL_INTERVAL_MS, false)
+  const alerts = useQuery<SitesResponse>(`${toRestPath('alerts')}?site=all`, POLL_INTERVAL_MS, false)
   const worstPoll = [agents, alerts].find(isOutdated) ?? alerts
   const sites = summarizeSites(agents, alerts)
   return (

@@ -1,4 +1,5 @@
 import { useMemo } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
@@ -78,7 +79,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
   ])
   const missing = query.parameters.filter(({ name, required }) => required && !params[name])
   const [timeParams, timeWarning] = toTimeParams(query, params, around)
-  const url = `/api/v1/${query.name}?${new URLSearchParams({ ...params, ...timeParams })}`
+  const url = `${toRestPath(query.name)}?${new URLSearchParams({ ...params, ...timeParams })}`
   const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : url)
   // Ages are fixed with the data: a heartbeat that aged on the screen would contradict its status.
   const now = useMemo(() => {

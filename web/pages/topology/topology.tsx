@@ -1,5 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import type { FullTopology } from '../../../src/contracts/protocol/topology.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'
@@ -27,7 +28,7 @@ export function TopologyPage() {
   const find = search.get('find') ?? ''
   const intervalMs = getEndpointsIntervalMs(data?.counts.nodes ?? 0)
   const learned = useQuery<EndpointsResponse>(
-    data && buildUrl('/api/v1/endpoints'),
+    data && buildUrl(toRestPath('endpoints')),
     intervalMs,
     around !== undefined,
   )

@@ -1,4 +1,5 @@
 import type { FullTopology, SummarizedTopology } from '../../../src/contracts/protocol/topology.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'
@@ -29,7 +30,7 @@ function useTopologyQuery<Json extends FullTopology | SummarizedTopology, Extra>
   around: string | undefined,
   derive: (json: Json) => Extra,
 ): TopologyPoll<Json & Extra> {
-  const url = buildUrl('/api/v1/topology', params, around ?? '')
+  const url = buildUrl(toRestPath('topology'), params, around ?? '')
   const isLive = around === undefined
   const load = async () => {
     const json = await fetchConsoleJson<Json & ApiResponse>(url, {}, REQUEST_TIMEOUT_MS)

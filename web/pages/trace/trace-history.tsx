@@ -6,6 +6,7 @@ import {
   type PathState,
   summarizeIntervals,
 } from '../../../src/contracts/protocol/trace-history.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import {
   LoadingIndicator,
   PageLink,
@@ -58,7 +59,7 @@ export function TraceHistory({ params }: { readonly params: UrlParams }) {
       : { between: toIsoTime(end - (minutes ?? 0) * 60_000), and: toIsoTime(end) }
   const isShown = minutes !== undefined
   const { data, error, loading } = useFetch<HistoryJson>(
-    isShown ? buildUrl('/api/v1/trace-history', { ...params, ...range }, '') : undefined,
+    isShown ? buildUrl(toRestPath('trace-history'), { ...params, ...range }, '') : undefined,
   )
   return (
     <section class="card trace-history" aria-label="History" aria-busy={isShown && loading}>

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
 import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
@@ -54,7 +55,7 @@ export function TracePage() {
   const lacksVlan = isMac && vlan === ''
   const hasInput = from !== '' && to !== '' && !lacksVlan
   const { data, error, loading } = useFetch<TraceJson & ApiResponse>(
-    hasInput ? buildUrl('/api/v1/trace', { ...params, bidir: 'true' }, around ?? '') : undefined,
+    hasInput ? buildUrl(toRestPath('trace'), { ...params, bidir: 'true' }, around ?? '') : undefined,
   )
   const submit = (form: FormData) =>
     navigate(

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
@@ -27,7 +28,7 @@ const SLOW_EXPLAIN_MS = 1000
 /** Shows one check: its verdict and the probable cause first, and the evidence below. */
 export function CheckDetail({ query }: { readonly query: ApiQuery }) {
   const { around } = useLocation()
-  const url = `/api/v1/${query.name}`
+  const url = toRestPath(query.name)
   const [refreshKey, setRefreshKey] = useState(0)
   const canExplain = query.parameters.some(({ name }) => name === 'explain')
   const explained = useFetch<CheckResponse>(

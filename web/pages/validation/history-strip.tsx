@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { AlertsResponse } from '../../../src/contracts/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
@@ -63,7 +64,7 @@ async function fetchRuns(name: string, until?: number, previous?: LoadedRuns): P
       ? { between: '1d', and: 'now' }
       : { between: formatIsoSeconds(start), and: formatIsoSeconds(until) }
   const fetchRange = <T,>(query: string, params: UrlParams) =>
-    fetchConsoleJson<T>(buildUrl(`/api/v1/${query}`, { ...params, ...(isUpdate ? RECENT_RANGE : day) }, ''))
+    fetchConsoleJson<T>(buildUrl(toRestPath(query), { ...params, ...(isUpdate ? RECENT_RANGE : day) }, ''))
   const scheduled = await fetchRange<HistoryResponse>('validation-history', { name })
   // The header's poll has the alerts that are open now.
   const alerts = await fetchRange<AlertsResponse>('alerts', until === undefined ? { resolved: 'true' } : {})

@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/contracts/queries/routes.ts'
 import {
   LoadingIndicator,
   PageLink,
@@ -52,10 +53,10 @@ interface AlertCountResponse extends ApiResponse {
 
 function CheckList({ queries }: { readonly queries: readonly ApiQuery[] }) {
   const { around } = useLocation()
-  const { data, error, loading } = useFetch<CheckAllResponse>(buildUrl('/api/v1/check-all'))
+  const { data, error, loading } = useFetch<CheckAllResponse>(buildUrl(toRestPath('check-all')))
   // Running all checks takes 14 s at 1,000 nodes. The results behind the alerts are ready at once.
   const { data: alerts } = useFetch<AlertCountResponse>(
-    around === undefined && !data && !error ? '/api/v1/alerts?count=true' : undefined,
+    around === undefined && !data && !error ? `${toRestPath('alerts')}?count=true` : undefined,
   )
   const { strips, warnings: historyWarnings } = useCheckHistory(around)
   if (error) return <RequestFailure error={error} />

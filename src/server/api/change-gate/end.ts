@@ -14,8 +14,9 @@ import {
 import { changeSetting } from '../../../contracts/change-gate/storage.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
+import { runQueryRoute } from '../../../contracts/queries/routes.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../../contracts/queries/specs.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import { formatDuration } from '../../../text/format/duration.ts'
@@ -124,7 +125,7 @@ async function describeSilentAgents(
 async function evaluate({ paths }: ChangeGateDeps, request: EvaluationRequest): Promise<EvaluationReply> {
   const query = { question: EVALUATE_CHANGE_QUERY, args: { request: JSON.stringify(request) } }
   try {
-    return await callDaemon(paths.netqdSocket, '/v1/show', query, EVALUATION_TIMEOUT_MS, {
+    return await callRoute(paths.netqdSocket, runQueryRoute, query, EVALUATION_TIMEOUT_MS, {
       schema: evaluationReplySchema,
     })
   } catch (error) {

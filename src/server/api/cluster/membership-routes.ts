@@ -85,7 +85,7 @@ interface ServerListRequest {
   readonly dryRun?: boolean
 }
 
-/** Accepts a server list. If it gives this server another address, restarts cts-auth, and the client retries. */
+/** Accepts a server list. If it gives this server another address, cts-auth restarts and the CLI retries. */
 async function enterServerList(
   deps: MembershipDeps,
   request: ServerListRequest,

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
+import { healthProbeRoute } from '../../../contracts/cluster/health-routes.ts'
 import { renewIdentityRoute } from '../../../contracts/cluster/routes.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
@@ -76,6 +77,6 @@ async function renewIdentity(
 async function requireOtherCopies(deps: MemberSurveyDeps): Promise<string | undefined> {
   const { running, absent, original, acceptsWrites } = await surveyMembers(deps)
   if (acceptsWrites && running.length >= quorumSize(deps.state.requireMember().order.length)) return original
-  if (original !== undefined && (await probeMember(original, '/health'))) return original
+  if (original !== undefined && (await probeMember(original, healthProbeRoute))) return original
   throw new ApiError(apiErrors.create('data-still-needed', { absent }))
 }

@@ -1,13 +1,10 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { historyStatsRoute } from '../../../contracts/history/routes.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import {
-  HISTORY_STATS_PATH,
-  type HistoryStats,
-  historyStatsSchema,
-} from '../../../contracts/protocol/history-stats.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { type HistoryStats, historyStatsSchema } from '../../../contracts/protocol/history-stats.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'
 import {
@@ -78,7 +75,7 @@ export class HistoryRestore {
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */
   private fetchHistoryStats(): Promise<HistoryStats | undefined> {
-    return callDaemon(this.paths.historySocket, HISTORY_STATS_PATH, {}, undefined, {
+    return callRoute(this.paths.historySocket, historyStatsRoute, {}, undefined, {
       schema: historyStatsSchema,
     }).catch(() => undefined)
   }

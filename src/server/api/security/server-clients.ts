@@ -1,10 +1,10 @@
 import {
-  ANONYMOUS_READERS_PATH,
   anonymousReadersSchema,
   MAX_CLEAR_TEXT_CLIENTS,
   type ServerClients,
 } from '../../../contracts/protocol/read-access.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { anonymousReadersRoute } from '../../../contracts/queries/routes.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { listClearTextClients } from '../../../settings/clear-text/section.ts'
@@ -25,7 +25,7 @@ export async function listLocalClients(deps: LocalClientsDeps): Promise<ServerCl
       (addresses) => ({ clearText: addresses.slice(0, MAX_CLEAR_TEXT_CLIENTS) }),
       (error: unknown) => ({ clearTextProblem: errorMessage(error) }),
     ),
-    callDaemon(deps.paths.netqdSocket, ANONYMOUS_READERS_PATH, {}, undefined, options).then(
+    callRoute(deps.paths.netqdSocket, anonymousReadersRoute, {}, undefined, options).then(
       (anonymous) => ({ anonymous }),
       (error: unknown) => ({ anonymousProblem: `netqd is not responding (${errorMessage(error)})` }),
     ),

@@ -10,8 +10,9 @@ import {
   MAX_LISTED_LOSSES,
 } from '../../../contracts/protocol/baseline-commands.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { runQueryRoute } from '../../../contracts/queries/routes.ts'
 import { EDIT_BASELINE_QUERY } from '../../../contracts/queries/specs.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -69,9 +70,9 @@ export async function editBaselineLocally(
 ): Promise<BaselineOutcome> {
   const deadline = performance.now() + BASELINE_QUERY_TIMEOUT_MS
   for (let attempt = 0; attempt < MAX_ATTEMPTS && performance.now() < deadline; attempt++) {
-    const reply = await callDaemon<BaselineEditReply>(
+    const reply = await callRoute<BaselineEditReply>(
       deps.paths.netqdSocket,
-      '/v1/show',
+      runQueryRoute,
       { question: EDIT_BASELINE_QUERY, args: command },
       Math.ceil(deadline - performance.now()),
       { maxBytes: MAX_REPLY_BYTES },

@@ -1,11 +1,11 @@
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
-  TEST_DEVICE_PATH,
   TEST_DEVICE_TIMEOUT_MS,
 } from '../../../contracts/devices/poller-api.ts'
+import { pollerTestRoute } from '../../../contracts/poller/routes.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -199,9 +199,9 @@ export class DeviceAdder {
     }
     const custom = Object.keys(profiles).length > 0 && { profiles }
     try {
-      const result = await callDaemon(
+      const result = await callRoute(
         this.deps.paths.pollerSocket,
-        TEST_DEVICE_PATH,
+        pollerTestRoute,
         { endpoint, login, name: previous?.name, ...jump, ...custom, ...(isFirstUse && { isFirstUse }) },
         TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
         { schema: deviceTestResultSchema },

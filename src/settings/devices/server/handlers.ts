@@ -3,15 +3,14 @@ import { z } from 'zod'
 import {
   deviceRecordingSchema,
   profileReportSchema,
-  RECORD_DEVICE_PATH,
   RECORD_DEVICE_TIMEOUT_MS,
   TEST_DEVICE_TIMEOUT_MS,
-  TEST_PROFILE_PATH,
 } from '../../../contracts/devices/poller-api.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { callDaemon } from '../../../http/client/rpc-client.ts'
+import { pollerProfileRoute, pollerRecordRoute } from '../../../contracts/poller/routes.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
@@ -107,9 +106,9 @@ async function fetchProfileReport(deps: DeviceDeps, name: string, given: Profile
   if (device.driver !== 'snmp' || !credential) throw refuse('it has no SNMP credential')
   const { redis, keys } = await openLocalStore(deps)
   const profiles = Object.keys(given).length > 0 ? given : parseProfiles(await redis.hvals(keys.profiles))
-  const { text } = await callDaemon(
+  const { text } = await callRoute(
     deps.paths.pollerSocket,
-    TEST_PROFILE_PATH,
+    pollerProfileRoute,
     { endpoint: device, login: credential.login, profiles },
     TEST_DEVICE_TIMEOUT_MS,
     { schema: profileReportSchema, maxBytes: MAX_RECORDING_BYTES },
@@ -124,9 +123,9 @@ async function fetchRecording(deps: DeviceDeps, name: string): Promise<string> {
   if (device.isHeld) throw refuse(describeHold(toHeldDevice(device)))
   if (device.driver === 'snmp') throw refuse('it is read by SNMP, which has no commands. Use snmpwalk')
   if (!credential) throw refuse('its credential is missing')
-  const recording = await callDaemon(
+  const recording = await callRoute(
     deps.paths.pollerSocket,
-    RECORD_DEVICE_PATH,
+    pollerRecordRoute,
     {
       endpoint: device,
       login: credential.login,

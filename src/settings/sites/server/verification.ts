@@ -1,5 +1,6 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { QUERY_HTTPS_PORT } from '../../../contracts/protocol/local-api.ts'
+import { toRestPath } from '../../../contracts/queries/routes.ts'
 import { PinnedPool } from '../../../http/client/pinned-pool.ts'
 import { readResponseBody, sendRequest } from '../../../http/client/request.ts'
 import {
@@ -75,7 +76,7 @@ export async function requireAcceptedToken(
     const destination = pool.getDestination(address, QUERY_HTTPS_PORT, requireServerIdentity(fingerprint))
     try {
       const incoming = await sendRequest(destination, {
-        path: '/api/v1/agents?count=true',
+        path: `${toRestPath('agents')}?count=true`,
         headers: { authorization: `Bearer ${token}` },
         timeouts: { totalMs: ANSWER_TIMEOUT_MS },
         createTimeoutError: () => new Error('it timed out'),

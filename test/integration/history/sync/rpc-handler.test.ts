@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { HISTORY_STATS_PATH } from '../../../../src/contracts/protocol/history-stats.ts'
+import { historyStatsRoute } from '../../../../src/contracts/history/routes.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { createHistoryRpcServer } from '../../../../src/history/sync/rpc-handler.ts'
 
@@ -11,7 +11,7 @@ async function requestStats(getDb: () => HistoryDb) {
   onTestFinished(() => server.close().closeAllConnections())
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
-  const response = await fetch(`http://127.0.0.1:${port}${HISTORY_STATS_PATH}`, { method: 'POST' })
+  const response = await fetch(`http://127.0.0.1:${port}${historyStatsRoute.path}`, { method: 'POST' })
   return { status: response.status, problem: await response.json(), errors: log.error.mock.calls.flat() }
 }
 

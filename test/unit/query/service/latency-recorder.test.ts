@@ -4,7 +4,8 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { QUERY_LATENCY_PATH, queryLatenciesSchema } from '../../../../src/contracts/protocol/query-latency.ts'
+import { queryLatenciesSchema } from '../../../../src/contracts/protocol/query-latency.ts'
+import { queryLatencyRoute } from '../../../../src/contracts/queries/routes.ts'
 import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
 import { ResponseMemoryBudget } from '../../../../src/http/response-memory-budget.ts'
 import { createLog } from '../../../../src/platform/log.ts'
@@ -35,7 +36,7 @@ test('exports a histogram per known query, and one for all unknown names', async
   await once(server, 'listening')
   for (const question of ['macs', 'macs', 'a', 'b', 'c'])
     await callDaemon(socket, '/v1/show', { question, args: {} })
-  const latencies = await callDaemon(socket, QUERY_LATENCY_PATH, {}, undefined, {
+  const latencies = await callDaemon(socket, queryLatencyRoute.path, {}, undefined, {
     schema: queryLatenciesSchema,
   })
   const metrics = collectMetrics(COMPLETE_SNAPSHOTS[0]!, undefined, '1', undefined, latencies)
