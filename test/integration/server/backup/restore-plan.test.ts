@@ -9,6 +9,7 @@ import {
   stageBackupForRestore,
   stageDrillEnd,
 } from '../../../../src/server/backup/restore-staging.ts'
+import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -51,13 +52,18 @@ afterAll(() => Promise.all([store.stop(), backup.stop()]))
 
 const ITEMS = listRestoreItems()
 const SCHEMA = readFileSync(new URL('../../../../src/store/lua/prelude.lua', import.meta.url), 'utf8')
-/** Every key of the store, with a word in place of each variable. */
-const STORED_KEYS = [...SCHEMA.matchAll(/^\| (DATA|CONTROL) (\S+) +\| (\w+)/gm)].map(
+const DESCRIBED_KEYS = [...SCHEMA.matchAll(/^\| (DATA|CONTROL) (?!<setting>)(\S+) +\| (\w+)/gm)].map(
   ([, area, name, type]) => ({
     key: `${area === 'DATA' ? 'd' : 'c'}:${name!.replace(/<\w+>/g, 'any')}`,
     type: type!,
   }),
 )
+/** The row `CONTROL <setting>` stands for the named settings that have no row of their own. */
+const OTHER_SETTING_KEYS = STORED_SETTINGS.map(({ key }) => ({ key: `c:${key}`, type: 'HASH' })).filter(
+  ({ key }) => !DESCRIBED_KEYS.some((described) => described.key === key),
+)
+/** Every key of the store, with a word in place of each variable. */
+const STORED_KEYS = [...DESCRIBED_KEYS, ...OTHER_SETTING_KEYS]
 const findItem = (key: string) =>
   ITEMS.find((item) => item.key === key && !item.field) ??
   ITEMS.find((item) => item.key.endsWith('*') && key.startsWith(item.key.slice(0, -1)))
