@@ -48,7 +48,7 @@ it('applies all of a file through a replica, or nothing', async () => {
     /f\.yml, line 54: thresholds busy: `threshold` must be a number\nNothing was changed/,
   )
   expect([refused.status, (await netq('ts01', 'export')).out]).toEqual([1, before])
-  expect((await apply('ts02', SAMPLE_CONFIGURATION)).out).toContain('Applied 17 changes.')
+  expect((await apply('ts02', SAMPLE_CONFIGURATION)).out).toContain('Applied 20 changes.')
   expect((await apply('ts03', SAMPLE_CONFIGURATION)).out).toMatch(
     /^Read the file \/\S+\/COMMUNITY for credentials lab\.\n(Read the file .*\n){6}Nothing to change\.\n$/,
   )
