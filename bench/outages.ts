@@ -1,7 +1,7 @@
-import { toOutageRow } from '../src/alerting/outages/outage-builder.ts'
 import { toNodeList } from '../src/contracts/outages/node-list.ts'
 import { OUTAGE_KEY_PREFIX, OUTAGE_SERIES, type Outage } from '../src/contracts/outages/outage.ts'
 import { batchLineEncoders } from '../src/contracts/protocol/batch.ts'
+import { toOutageRow } from '../src/detect/outages/outage-builder.ts'
 import { compactHostLog } from '../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { withCluster } from './clusters.ts'

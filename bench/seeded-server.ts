@@ -4,10 +4,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { type CheckSource, createCheckSource } from '../src/alerting/checks/check-source.ts'
 import { requireServiceSecrets } from '../src/config/secrets.ts'
 import type { BaselineEditReply } from '../src/contracts/protocol/baseline.ts'
 import { EDIT_BASELINE_QUERY } from '../src/contracts/queries/specs.ts'
+import { type CheckSource, createCheckSource } from '../src/detect/alerts/checks/check-source.ts'
 import { callDaemon } from '../src/http/client/rpc-client.ts'
 import { createLog } from '../src/platform/log.ts'
 import { StoreWatcher } from '../src/store/client/store-watcher.ts'
@@ -27,7 +27,7 @@ const MAX_IDLE_SHARE = 0.2
 /** A random pause keeps the measurements from falling in step with the polls and the churn. */
 const MAX_PAUSE_MS = 5000
 /** The module of `CheckSource`, now and in 0.3.0. */
-const CHECK_SOURCE_PATHS = ['src/alerting/checks/check-source.ts', 'src/notifier/checks/check-source.ts']
+const CHECK_SOURCE_PATHS = ['src/detect/alerts/checks/check-source.ts', 'src/notifier/checks/check-source.ts']
 
 /** A server whose store holds a generated network. */
 export interface SeededServer {

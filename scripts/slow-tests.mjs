@@ -27,7 +27,7 @@ const TABLES = ['system/lab/fabric', 'system/lab/ospf', 'system/agent/routing-da
  */
 export const SLOW_TESTS_BY_SOURCE = {
   'src/agent/': ['system/agent/', 'system/cli/agent-config', 'cluster/server/power-loss'],
-  'src/alerting/': NOTIFIER,
+  'src/detect/alerts/': NOTIFIER,
   'src/app/': [...FORMATION, 'cluster/server/demo', 'system/agent/relay/'],
   'src/app/notifier.ts': NOTIFIER,
   'src/cli/': ['system/cli/', 'cluster/server/administration'],
@@ -105,7 +105,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/support/': ['cluster/server/backup/support'],
   'src/tables/': TABLES,
   'src/text/': [],
-  'src/validation/': [...CHECKS, 'system/network/', 'cluster/notifier/check-source', 'system/lab/fabric'],
+  'src/detect/': [...CHECKS, 'system/network/', 'cluster/notifier/check-source', 'system/lab/fabric'],
   'web/': CONSOLE,
   'bench/': ['system/lab/bench'],
   'lab/attack/': ['system/lab/attack/'],

@@ -9,7 +9,7 @@ const TICKS_PER_QUIET_SAMPLE = READINGS_PER_SAMPLE - 1
 const LAG_TEST_GAP_MS = 100
 const TICKS_PER_LAG_TEST = 6
 
-/** Reads the ports' counters at the instants at which all other nodes do (alerting/cables/README.md). */
+/** Reads the ports' counters at the instants at which all other nodes do (detect/cables/README.md). */
 export class PacketSampler implements PassiveLossSource {
   private readonly clock: MasterClock
   private readonly sink: SampleSink

@@ -1,7 +1,7 @@
+import { type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
+import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { type CheckResult, isAdvisory } from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
 
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */

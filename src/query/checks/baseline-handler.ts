@@ -1,5 +1,20 @@
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { toCheckFinding } from '../../detect/check-engine/evaluate.ts'
+import { bgpLossTest } from '../../detect/checks/bgp.ts'
+import { isisLossTest } from '../../detect/checks/isis.ts'
+import { ospfLossTest } from '../../detect/checks/ospf.ts'
+import { listBaselineWarnings, reachabilityCheck } from '../../detect/checks/reachability.ts'
+import { ripLossTest } from '../../detect/checks/rip.ts'
+import { selectIntentRows } from '../../detect/flows/intent-rules.ts'
+import { selectAlertLosses } from '../../detect/monitor/accepted-failures.ts'
+import {
+  type LossSelector,
+  planAcceptance,
+  planImmediateLearning,
+} from '../../detect/monitor/baseline-edits.ts'
+import { createTally, evaluatePairs } from '../../detect/reachability/forwarding-paths.ts'
+import { lostRedundancyTest } from '../../detect/redundancy/lost-redundancy.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { type DestinationKey, getSourceHost } from '../../network/expectations/baseline-keys.ts'
@@ -12,21 +27,6 @@ import type { Table } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
-import { bgpLossTest } from '../../validation/checks/bgp.ts'
-import { isisLossTest } from '../../validation/checks/isis.ts'
-import { ospfLossTest } from '../../validation/checks/ospf.ts'
-import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
-import { ripLossTest } from '../../validation/checks/rip.ts'
-import { toCheckFinding } from '../../validation/engine/evaluate.ts'
-import { selectIntentRows } from '../../validation/flows/intent-rules.ts'
-import { selectAlertLosses } from '../../validation/monitor/accepted-failures.ts'
-import {
-  type LossSelector,
-  planAcceptance,
-  planImmediateLearning,
-} from '../../validation/monitor/baseline-edits.ts'
-import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-paths.ts'
-import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy.ts'
 import {
   defineQuery,
   type QueryDataSources,

@@ -2,12 +2,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
-import type { NetworkState } from '../../network/state/network-state.ts'
-import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
-import { formatTable } from '../../text/format/table.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { oneWayLldpTest } from '../../validation/checks/lldp-gaps.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -15,8 +9,14 @@ import {
   isAdvisory,
   isCutShort,
   toFindingKey,
-} from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition, PairList } from '../../validation/engine/types.ts'
+} from '../../detect/check-engine/evaluate.ts'
+import type { CheckDefinition, PairList } from '../../detect/check-engine/types.ts'
+import { oneWayLldpTest } from '../../detect/checks/lldp-gaps.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'

@@ -5,12 +5,12 @@ import {
   eventChangeSchema,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { AFTERMATH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
+import type { CheckMonitor } from '../../detect/monitor/monitor.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { findTable } from '../../tables/index.ts'
-import type { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import { formatPort } from '../changes/causes/failed-ports.ts'
 import type { FailureOnset } from '../changes/causes/rank.ts'
 import type { QueryDataSources, QueryParams, SerializedQueryResult } from '../core/handler.ts'

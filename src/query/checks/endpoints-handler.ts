@@ -1,4 +1,11 @@
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
+import {
+  ENDPOINT_KINDS,
+  ENDPOINT_STATES,
+  type EndpointCoverage,
+  listEndpointCoverage,
+} from '../../detect/reachability/endpoint-coverage.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
@@ -6,13 +13,6 @@ import { parsePrefixArgument } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import { listBaselineWarnings } from '../../validation/checks/reachability.ts'
-import {
-  ENDPOINT_KINDS,
-  ENDPOINT_STATES,
-  type EndpointCoverage,
-  listEndpointCoverage,
-} from '../../validation/reachability/endpoint-coverage.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createArraySchema,

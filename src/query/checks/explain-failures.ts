@@ -1,5 +1,13 @@
 import { AFTERMATH_MS } from '../../contracts/alerts/timing.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import {
+  type CheckFinding,
+  type FailedCheck,
+  toCheckFinding,
+  toFindingKey,
+} from '../../detect/check-engine/evaluate.ts'
+import { listNamedNodes } from '../../detect/check-engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from '../../detect/check-engine/types.ts'
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
@@ -8,14 +16,6 @@ import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import {
-  type CheckFinding,
-  type FailedCheck,
-  toCheckFinding,
-  toFindingKey,
-} from '../../validation/engine/evaluate.ts'
-import { listNamedNodes } from '../../validation/engine/row-tests.ts'
-import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
 import { type Cabling, formatPort } from '../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { isNetworkTable } from '../changes/causes/layers.ts'

@@ -3,15 +3,15 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../contracts/messages/query-warnings.ts'
 import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../contracts/protocol/console-api.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatTable } from '../../text/format/table.ts'
-import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
+import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../detect/check-engine/evaluate.ts'
 import type {
   CheckDefinition,
   CheckListing,
   CheckVerdict,
   ListedRows,
-} from '../../validation/engine/types.ts'
+} from '../../detect/check-engine/types.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatTable } from '../../text/format/table.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,

@@ -1,4 +1,5 @@
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { describeCableLoss } from '../../detect/reachability/lossy-links.ts'
 import {
   COUNTER_SIGNS,
   LINK_LOSS_STATES,
@@ -9,7 +10,6 @@ import {
 } from '../../network/loss/link-signs.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { describeCableLoss } from '../../validation/reachability/lossy-links.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,

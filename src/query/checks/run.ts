@@ -1,5 +1,16 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import {
+  type CheckResult,
+  evaluateTests,
+  isAdvisory,
+  isCutShort,
+  WHOLE_NETWORK,
+} from '../../detect/check-engine/evaluate.ts'
+import { SuppressionFilter } from '../../detect/check-engine/suppression.ts'
+import type { CheckDefinition, CheckTest } from '../../detect/check-engine/types.ts'
+import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
+import { AcceptedFailures } from '../../detect/monitor/accepted-failures.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { NetworkState } from '../../network/state/network-state.ts'
@@ -8,17 +19,6 @@ import { createNameFilter, getStringArgument } from '../../tables/core/filters.t
 import type { StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { listBaselineWarnings } from '../../validation/checks/reachability.ts'
-import {
-  type CheckResult,
-  evaluateTests,
-  isAdvisory,
-  isCutShort,
-  WHOLE_NETWORK,
-} from '../../validation/engine/evaluate.ts'
-import { SuppressionFilter } from '../../validation/engine/suppression.ts'
-import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
-import { AcceptedFailures } from '../../validation/monitor/accepted-failures.ts'
 import { buildNotProvidedWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,

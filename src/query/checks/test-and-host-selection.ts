@@ -1,14 +1,14 @@
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import type { TestSelector } from '../../detect/check-engine/evaluate.ts'
+import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { bindNodeMatcher } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
-import type { TestSelector } from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
 
 /** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */

@@ -1,5 +1,10 @@
 import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { listFlowWarnings } from '../../detect/checks/reachability.ts'
+import { classifyFlow, describeFlow, FLOW_STATES, type FlowStatus } from '../../detect/flows/flow-status.ts'
+import { evaluateRules } from '../../detect/flows/intent-rules.ts'
+import { evaluateLearnedFlows } from '../../detect/flows/learned-flows.ts'
+import type { ProbedRule } from '../../detect/flows/probe-verdicts.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type { RulePlan } from '../../network/expectations/intent/rule-plan.ts'
@@ -9,16 +14,6 @@ import { createNameFilter } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { listFlowWarnings } from '../../validation/checks/reachability.ts'
-import {
-  classifyFlow,
-  describeFlow,
-  FLOW_STATES,
-  type FlowStatus,
-} from '../../validation/flows/flow-status.ts'
-import { evaluateRules } from '../../validation/flows/intent-rules.ts'
-import { evaluateLearnedFlows } from '../../validation/flows/learned-flows.ts'
-import type { ProbedRule } from '../../validation/flows/probe-verdicts.ts'
 import { loadReachability } from '../checks/baseline-handler.ts'
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {

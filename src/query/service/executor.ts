@@ -11,6 +11,10 @@ import {
   hasLiveModel,
   usesLiveModel,
 } from '../../contracts/queries/specs.ts'
+import { createChangeFeed } from '../../detect/monitor/change-feed.ts'
+import { LiveModel } from '../../detect/monitor/live-model.ts'
+import { ModelLease, ModelTurns } from '../../detect/monitor/model-turns.ts'
+import { CheckMonitor } from '../../detect/monitor/monitor.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { callRoute } from '../../http/client/call-route.ts'
@@ -45,10 +49,6 @@ import {
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
-import { createChangeFeed } from '../../validation/monitor/change-feed.ts'
-import { LiveModel } from '../../validation/monitor/live-model.ts'
-import { ModelLease, ModelTurns } from '../../validation/monitor/model-turns.ts'
-import { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import { executeBaselineEdit } from '../checks/baseline-handler.ts'
 import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'

@@ -1,11 +1,11 @@
 import { batchLineEncoders, type ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
+import { ModelLease, ModelTurns } from '../../../src/detect/monitor/model-turns.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
-import { ModelLease, ModelTurns } from '../../../src/validation/monitor/model-turns.ts'
 import type { FakeNetwork } from './fake-network.ts'
 import { HOUR, NOW } from './fake-reader.ts'
 

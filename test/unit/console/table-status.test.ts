@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
+import { FLOW_STATES } from '../../../src/detect/flows/flow-status.ts'
+import { ENDPOINT_STATES } from '../../../src/detect/reachability/endpoint-coverage.ts'
 import { IMPACT_RESULTS } from '../../../src/network/analysis/failure.ts'
 import { VRRP_FAULTS } from '../../../src/tables/routing/vrrp.ts'
-import { FLOW_STATES } from '../../../src/validation/flows/flow-status.ts'
-import { ENDPOINT_STATES } from '../../../src/validation/reachability/endpoint-coverage.ts'
 import { findProblemLevel } from '../../../web/lib/table/status.ts'
 
 it('marks the VRRP states that fail the check as problems', () => {

@@ -4,11 +4,11 @@ import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.t
 import type { StoredAlert, StoredCondition } from '../../../src/contracts/alerts/alert.ts'
 import type { QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
 import type { FullTopology, SummarizedTopology } from '../../../src/contracts/protocol/topology.ts'
+import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { MAX_AGENTS_OF_SMALL_NETWORK } from '../../../src/query/topology/cache.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
-import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import {
   agent,
   FakeReader,

@@ -62,7 +62,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/collect': ['contracts', 'tables', 'platform', 'text'],
   'src/agent': ['collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
   'src/poller': ['agent', 'collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
-  'src/alerting': [
+  'src/detect/alerts': [
     'notifier',
     'network/cabling',
     'http',
@@ -97,21 +97,15 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/network/evaluate': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
   'src/network/expectations': [...NETWORK_LAYERS.slice(0, -1), 'contracts', 'tables', 'text'],
   'src/network/analysis': [...NETWORK_LAYERS, 'contracts', 'tables', 'text'],
-  'src/validation/engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],
-  'src/validation/reachability': [...NETWORK_LAYERS, 'validation/engine', 'contracts', 'tables', 'text'],
-  'src/validation/redundancy': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'tables', 'text'],
-  'src/validation/flows': [
-    ...NETWORK_LAYERS,
-    ...VALIDATION_LAYERS.slice(0, 2),
-    'contracts',
-    'tables',
-    'text',
-  ],
-  'src/validation/checks': [
+  'src/detect/check-engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],
+  'src/detect/reachability': [...NETWORK_LAYERS, 'validation/engine', 'contracts', 'tables', 'text'],
+  'src/detect/redundancy': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'tables', 'text'],
+  'src/detect/flows': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'contracts', 'tables', 'text'],
+  'src/detect/checks': [
     ...[...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 4)],
     ...['history', 'store', 'contracts', 'tables', 'text'],
   ],
-  'src/validation/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'contracts', 'tables', 'text'],
+  'src/detect/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'contracts', 'tables', 'text'],
   'src/query': [
     ...NETWORK_LAYERS,
     ...VALIDATION_LAYERS,

@@ -16,7 +16,7 @@ const EXEMPT = /^src\/(contracts|tables|collect\/(linux|vendors|eos|nxos|junos)|
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
-  'src/validation/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
+  'src/detect/check-engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/changes/causes/chain.ts': { why: "FRR's configuration", literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },
@@ -77,8 +77,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
   'src/network/forwarding/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/network/expectations/routing-ports.ts': { why: "vendors' OSPF states", literals: ['/^full$/i'] },
-  'src/validation/monitor/finding-diagnosis.ts': { why: "BGP daemons' reasons", literals: ['/hold timer/i'] },
-  'src/validation/checks/addresses.ts': { why: 'interface names', literals: ['*'] },
+  'src/detect/monitor/finding-diagnosis.ts': { why: "BGP daemons' reasons", literals: ['/hold timer/i'] },
+  'src/detect/checks/addresses.ts': { why: 'interface names', literals: ['*'] },
   'src/collect/snmp/saved-walk.ts': { why: 'snmpwalk', literals: ['*'] },
   'src/settings/blueprint/formats/netbox.ts': { why: "NetBox's export", literals: ['*'] },
   'src/settings/devices/cli/device-csv.ts': { why: "other tools' column heads", literals: ['*'] },

@@ -1,5 +1,16 @@
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../../contracts/queries/check-specs.ts'
+import {
+  NOT_APPLICABLE_OUTCOME,
+  toFinding,
+  toUnknownOutcome,
+} from '../../../detect/check-engine/row-tests.ts'
+import {
+  type CheckDefinition,
+  type CheckTest,
+  NODE_SUMMARY_COUNTERS,
+  type TestFinding,
+} from '../../../detect/check-engine/types.ts'
 import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
@@ -7,13 +18,6 @@ import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
-import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
-import {
-  type CheckDefinition,
-  type CheckTest,
-  NODE_SUMMARY_COUNTERS,
-  type TestFinding,
-} from '../../../validation/engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */

@@ -1,13 +1,17 @@
 import { ApiError } from '../../../contracts/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
+import {
+  NOT_APPLICABLE_OUTCOME,
+  toFinding,
+  toUnknownOutcome,
+} from '../../../detect/check-engine/row-tests.ts'
+import type { CheckTest } from '../../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../../network/state/network-state.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { CustomSqlCheck } from '../../../settings/custom-checks/schema.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/subtract-list.ts'
-import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
-import type { CheckTest } from '../../../validation/engine/types.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
 import { type SqlLoadSummary, SqlViewLoader } from '../../sql/view-loader.ts'

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { BaselineWriter } from '../../../../src/alerting/checks/baseline-writer.ts'
+import { BaselineWriter } from '../../../../src/detect/alerts/checks/baseline-writer.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { applyCredentials, planCredentialChanges } from '../../../../src/server/redis/live-credentials.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { followFlows } from '../../../../src/alerting/outages/outage-builder.ts'
 import { toNodeList } from '../../../../src/contracts/outages/node-list.ts'
+import { followFlows } from '../../../../src/detect/outages/outage-builder.ts'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { AvailabilityMeter } from '../../../../src/query/flows/availability.ts'
 import { listFlowItems } from '../../../../src/query/metrics/flow-metrics.ts'

@@ -1,0 +1,77 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { aggregateRows } from '../check-engine/row-tests.ts'
+import { createVtepFaultLookup } from './evpn-vtep-faults.ts'
+
+/** The state of one L2 VNI. It grows with the number of VTEPs, not with its square. */
+interface Replication {
+  readonly vteps: ReadonlySet<string>
+  /** The reason for each VTEP that is itself at fault for its absence from other lists. */
+  readonly culprits: ReadonlyMap<string, string>
+}
+
+/**
+ * BUM traffic reaches only the VTEPs in the replication list. With EVPN, a list lacks a VTEP that fails to
+ * advertise itself, so that VTEP fails in place of all the others. An L3 VNI floods nothing and has no list.
+ */
+export function requireFullReplication(snapshot: NetworkState, l3Vnis: ReadonlySet<string>) {
+  const findFault = createVtepFaultLookup(snapshot)
+  const rows = snapshot.allRows(vxlanTable).filter(({ row }) => !l3Vnis.has(String(row.vni)))
+  const byVni = aggregateRows(rows, toVni, (group) => analyzeVni(group, findFault))
+  return (row: Row) => {
+    const replication = byVni.get(toVni(row))
+    if (!replication) return undefined
+    const { vteps, culprits } = replication
+    if (culprits.has(String(row.vtepIp))) return culprits.get(String(row.vtepIp))
+    const missing = listMissing(row, vteps).filter((vtep) => !culprits.has(vtep))
+    if (missing.length === 0) return undefined
+    return { reason: `replication list is missing VTEP ${formatShortList(missing)}`, remoteVteps: missing }
+  }
+}
+
+const toVni = ({ vni }: Row) => String(vni)
+
+function listMissing(row: Row, vteps: ReadonlySet<string>): string[] {
+  const list = toListItems(row.replicationList)
+  const covered = new Set([row.vtepIp, ...list])
+  const missing = [...vteps].filter((vtep) => !covered.has(vtep))
+  // A multicast group reaches all VTEPs.
+  return missing.length > 0 && list.some(isMulticastGroup) ? [] : missing
+}
+
+function analyzeVni(
+  rows: readonly StoredRow[],
+  findFault: (row: Row, hostname: string) => string | undefined,
+): Replication {
+  // Count one VTEP per host, however many it reports.
+  const members = [...new Map(rows.map((stored) => [stored.hostname, stored])).values()]
+  const byVtep = Map.groupBy(
+    members.filter(({ row }) => (row.vtepIp ?? null) !== null),
+    ({ row }) => String(row.vtepIp),
+  )
+  const vteps = new Set(byVtep.keys())
+  const absences = new Map<string, number>()
+  for (const { row } of members)
+    if (row.protocol === 'EVPN' && row.replicationList !== null)
+      for (const vtep of listMissing(row, vteps)) absences.set(vtep, (absences.get(vtep) ?? 0) + 1)
+  const culprits = new Map<string, string>()
+  for (const [vtep, count] of absences) {
+    // An MLAG pair is advertised as long as one of its switches is healthy.
+    const owners = byVtep.get(vtep)!
+    const faults = owners.map(({ row, hostname }) => findFault(row, hostname))
+    // If it has not learned the others either, nothing tells which side is at fault.
+    const isOneWay =
+      vteps.size > 2 &&
+      count === members.filter(({ row }) => row.replicationList !== null && row.vtepIp !== vtep).length &&
+      owners.some(({ row }) => row.protocol === 'EVPN' && toListItems(row.replicationList).length > 0)
+    const fault = faults.every(Boolean)
+      ? faults[0]
+      : isOneWay && 'its EVPN routes or its address do not reach them'
+    if (fault)
+      culprits.set(vtep, `VTEP ${vtep} is missing from the replication lists of other nodes: ${fault}`)
+  }
+  return { vteps, culprits }
+}

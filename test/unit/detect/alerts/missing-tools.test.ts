@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest'
+import { FPING_NOT_INSTALLED } from '../../../../src/contracts/protocol/missing-tools.ts'
+import { monitoringCoverageCheck } from '../../../../src/detect/checks/monitoring-coverage.ts'
+import { Scenario } from '../../../support/notifier/scenario.ts'
+import { NOW } from '../../../support/query/fake-reader.ts'
+
+const failProbes = (why) => ({ unreadable: { probe: { since: NOW, why } } })
+
+test('nodes without fping are one warning, whenever they appear, until the last one has it', async () => {
+  const scenario = Object.assign(await Scenario.start(), {
+    furtherChecks: [monitoringCoverageCheck],
+  }).failOver()
+  for (const node of ['leaf01', 'leaf02', 'leaf03']) {
+    await scenario.setAgentInfo(node, failProbes(FPING_NOT_INSTALLED)).run(300)
+    scenario.failOver()
+  }
+  const pages = ['WARNING nodes without fping send no probes; on each, run: apt-get install fping']
+  expect(scenario.pages).toEqual(pages)
+  expect(scenario.open[0].conditions.map(({ hostname }) => hostname)).toEqual(['leaf01', 'leaf02', 'leaf03'])
+  await scenario.setAgentInfo('leaf01', {}).setAgentInfo('leaf02', {}).run(300)
+  expect(scenario.open).toHaveLength(1)
+  await scenario.setAgentInfo('leaf01', failProbes('fping has stopped reporting')).run(120)
+  expect(scenario.pages).toEqual([...pages, expect.stringContaining('leaf01 probe: cannot be read')])
+  await scenario.setAgentInfo('leaf01', {}).setAgentInfo('leaf03', {}).run(300)
+  expect(scenario.open).toEqual([])
+})

@@ -1,0 +1,133 @@
+import { expect, it } from 'vitest'
+import { SuppressionFilter } from '../../../../src/detect/check-engine/suppression.ts'
+import type { CheckSuppression } from '../../../../src/settings/suppressions/schema.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthy,
+  NOW,
+  SECOND,
+  show,
+  stored,
+} from '../../../support/query/fake-reader.ts'
+
+const session = (peerName: string, state: string) => ({
+  vrf: 'default',
+  peerName,
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
+})
+/** Two sessions that failed an hour ago. */
+const reader = new FakeReader(
+  [agent('leaf01')],
+  {
+    bgp: [session('swp51', 'failed'), session('swp52', 'failed'), session('swp53', 'established')].map(
+      (row) => stored('leaf01', row, NOW - HOUR, NOW - HOUR),
+    ),
+  },
+  healthy,
+)
+const rule = (changed: Partial<CheckSuppression> = {}): CheckSuppression => ({
+  name: 'maintenance',
+  check: 'bgp',
+  created: NOW - HOUR / 2,
+  by: 'alice on 10.0.0.5',
+  ...changed,
+})
+async function check(rules: readonly CheckSuppression[], name = 'bgp', args = {}) {
+  const request = { question: `check-${name}`, args: { json: true, ...args } } as const
+  const { body, exit, warnings } = await show(request, reader, NOW, undefined, rules)
+  return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
+}
+const onlySessions = { include: true, tests: '0' }
+
+it('lists suppressed failures with their suppression, and does not count them', async () => {
+  expect(await check([], 'bgp', onlySessions)).toMatchObject({ exit: 1, verdict: 'failed', codes: [] })
+  const { exit, verdict, failedNodes, suppressedNodes, codes } = await check([rule()], 'bgp', onlySessions)
+  expect({ exit, verdict, failedNodes, codes }).toEqual({
+    exit: 0,
+    verdict: 'passed',
+    failedNodes: [],
+    codes: ['suppressed'],
+  })
+  expect(suppressedNodes).toMatchObject([
+    { hostname: 'leaf01', peerName: 'swp51', suppressedBy: 'maintenance' },
+    { hostname: 'leaf01', peerName: 'swp52', suppressedBy: 'maintenance' },
+  ])
+  const { body } = await show(
+    { question: 'check-bgp', args: onlySessions as never },
+    ...([reader, NOW, undefined, [rule()]] as const),
+  )
+  expect(body).toMatch(/^Suppressed:\nHostname .* Suppressed By\n[- ]+\nleaf01 .*swp51 .* maintenance\n/m)
+})
+
+it.each<[string, Partial<CheckSuppression>, number]>([
+  ['only matching items', { about: 'swp51' }, 1],
+  ['only on its hosts', { hostname: 'spine*' }, 2],
+  ['only in its tests', { tests: '1-3' }, 2],
+  ['in one of its tests', { tests: '0' }, 0],
+  ['matches in the named column', { about: 'peerName=*52' }, 1],
+  ['no matches in another column', { about: 'vrf=swp52' }, 2],
+  ['regex matches in a column', { about: 'peerName=/^swp(49|52)$/' }, 1],
+  ['regex matches in any column', { about: '/.*p5\\d/' }, 0],
+  ['only its check', { check: 'ospf' }, 2],
+  ['nothing after it expires', { until: NOW - SECOND }, 2],
+  ['changed failures until it expires', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
+  ['only unchanged failures if it has no expiry', { created: NOW - 2 * HOUR }, 2],
+])('suppresses %s', async (_, changed, failed) => {
+  const { failedNodes, codes } = await check([rule(changed)], 'bgp', onlySessions)
+  expect(failedNodes).toHaveLength(failed)
+  const isOver = changed.created !== undefined && changed.until === undefined
+  expect(codes.includes('suppression-over')).toBe(isOver)
+})
+
+it('applies to netq check all', async () => {
+  const { checks } = await check([rule()], 'all')
+  expect(checks).toContainEqual(expect.objectContaining({ check: 'bgp', failed: 0 }))
+})
+
+it('reports a suppression without expiry as ended once its failure has cleared', async () => {
+  const other = rule({ name: 'spare', about: 'swp53' })
+  expect((await check([other], 'bgp')).notes).toMatchObject([
+    { code: 'suppression-ended', facts: { name: 'spare' } },
+  ])
+  // A scoped run cannot tell whether the failure has cleared.
+  expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
+  expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
+})
+
+it('does not report a suppression as ended if its test was skipped', async () => {
+  const rules = [rule({ check: 'evpn', tests: '4' })]
+  expect((await check(rules, 'evpn')).codes).toEqual([])
+  expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])
+})
+
+it.each([
+  ['administratively down', 0],
+  ['shut down by configuration', 0],
+  ['reason=shut down*', 0],
+  ['/.*by configuration/', 0],
+  ['peerName=shut down*', 1],
+  ['it has no link', 1],
+])('matches the current and the legacy wording of a reason: %s', async (about, failures) => {
+  const shutDown = new FakeReader([agent('leaf01')], {
+    bgp: [stored('leaf01', session('swp51', 'shut down'))],
+  })
+  const request = { question: 'check-bgp', args: { json: true } } as const
+  const { body } = await show(request, shutDown, NOW, undefined, [rule({ about })])
+  expect(JSON.parse(body).failedNodes).toHaveLength(failures)
+})
+
+it.each([
+  ['interfaces', 'maintenance'],
+  ['own', undefined],
+])('applies legacy wording only to built-in checks: %s', (name, suppressedBy) => {
+  const filter = new SuppressionFilter([rule({ check: name, about: 'it has no link' })], name, NOW, {
+    getLabels: () => undefined,
+  })
+  const failure = { hostname: 'leaf01', test: 'Carrier', about: {}, reason: 'no carrier' }
+  expect(filter.findSuppression({ ...failure, verdict: 'failed' }, 0)).toBe(suppressedBy)
+})
