@@ -10,10 +10,10 @@ export const ENGINE_PACKAGES = { redis8: 'redis-server>=8', valkey: 'valkey-serv
 
 /** The tests that are repeated on each engine: its files and INFO, backup, restore and failover. */
 export const ENGINE_PATHS = [
-  'test/integration/server/redis/',
+  'test/integration/cluster/redis/',
   'test/integration/store/aof/flush.test.ts',
   'test/cluster/server/backup/backup.test.ts',
-  'test/integration/server/logins.test.ts',
+  'test/integration/cluster/logins.test.ts',
   'test/cluster/server/backup/disaster.test.ts',
   'test/cluster/server/failover.test.ts',
 ]

@@ -6,8 +6,8 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
+import { generateKeyAndCertificate } from '../../src/cluster/pki/x509.ts'
 import type { DeviceRecording } from '../../src/contracts/devices/poller-api.ts'
-import { generateKeyAndCertificate } from '../../src/server/pki/x509.ts'
 import {
   type CommandFault,
   listOutputs,

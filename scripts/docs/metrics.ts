@@ -1,7 +1,7 @@
+import { collectMetrics } from '../../src/cluster/health/metrics.ts'
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
 import { listNetworkMetrics } from '../../src/query/metrics/catalog.ts'
 import { COLLECTORS, type Collector } from '../../src/query/metrics/metric-set.ts'
-import { collectMetrics } from '../../src/server/health/metrics.ts'
 import type { MetricFamily } from '../../src/text/format/prometheus.ts'
 import {
   COMPLETE_SNAPSHOTS,

@@ -1,6 +1,10 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { createBackup } from '../cluster/backup/create.ts'
+import { listBackups } from '../cluster/backup/files.ts'
+import { readSpareDiskBytes } from '../cluster/backup/retention.ts'
+import { consumeBackupRequest } from '../cluster/backup/trigger-and-monitor.ts'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
@@ -8,10 +12,6 @@ import { backUpHistory } from '../history/backup/create.ts'
 import { encryptEarlierChains } from '../history/backup/encrypt-earlier.ts'
 import { createLog, errorMessage, isStderrJournal, type Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { createBackup } from '../server/backup/create.ts'
-import { listBackups } from '../server/backup/files.ts'
-import { readSpareDiskBytes } from '../server/backup/retention.ts'
-import { consumeBackupRequest } from '../server/backup/trigger-and-monitor.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os'
 import { attempt } from '../attempt.ts'
+import { createSupportArchive } from '../cluster/support/archive.ts'
 import { readSecrets } from '../config/secrets.ts'
 import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
 import { errorMessage } from '../platform/log.ts'
 import { readServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { createSupportArchive } from '../support/archive.ts'
 
 /**
  * `cts-support`: archives configuration, logs and state for a support case. Works with all daemons down.

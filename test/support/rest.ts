@@ -4,6 +4,8 @@ import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { loadOrCreateTlsIdentity } from '../../src/cluster/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../src/cluster/pki/service-certificates.ts'
 import { QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
 import type { HttpsServer } from '../../src/http/https-server.ts'
 import { ResponseMemoryBudget } from '../../src/http/response-memory-budget.ts'
@@ -12,8 +14,6 @@ import { createRestListener, type RestDeps } from '../../src/query/rest/handler.
 import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../src/query/service/scheduler.ts'
-import { loadOrCreateTlsIdentity } from '../../src/server/pki/identity.ts'
-import { ensureHttpsCertificate } from '../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from './addresses.ts'
 
 export interface RestResponse {

@@ -15,7 +15,7 @@ export function buildOtherVersion(folder: string, version: string): string[] {
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   change(join(folder, 'package.json'), /"version": "[^"]+"/, `"version": "${version}"`)
   change(join(folder, 'src/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)
-  change(join(folder, 'src/server/redis/config.ts'), /tcp-keepalive 30/, 'tcp-keepalive 31')
+  change(join(folder, 'src/cluster/redis/config.ts'), /tcp-keepalive 30/, 'tcp-keepalive 31')
   change(join(folder, 'packaging/netq-agent/netq.yml'), /$/, '# One more line.\n')
   cpSync(join(root, 'dist/docs'), join(folder, 'dist/docs'), { recursive: true })
   const build = "import('./scripts/build.mjs').then(({ build }) => build(process.cwd()))"

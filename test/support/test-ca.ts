@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { PemFiles } from '../../src/server/pki/certificate-validation.ts'
+import type { PemFiles } from '../../src/cluster/pki/certificate-validation.ts'
 
 const EC_KEY = 'ec -pkeyopt ec_paramgen_curve:prime256v1'
 

@@ -1,15 +1,15 @@
-import type { ClusterController } from '../../server/control/controller.ts'
+import type { ConnectionLimiter } from '../../access/ratelimit/connection-limiter.ts'
+import type { ClusterController } from '../../cluster/control/controller.ts'
 import {
   collectMemberReports,
   collectReports,
   findSentinelMaster,
   getMasterClockTime,
-} from '../../server/control/decide/cluster-facts.ts'
-import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
-import { buildServerStatusRows } from '../../server/control/observe/server-status-table.ts'
-import type { ControlLoopObserver } from '../../server/health/loop-observer.ts'
-import type { HealthSnapshot } from '../../server/health/types.ts'
-import type { ConnectionLimiter } from '../../server/ratelimit/connection-limiter.ts'
+} from '../../cluster/control/decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../../cluster/control/decide/types.ts'
+import { buildServerStatusRows } from '../../cluster/control/observe/server-status-table.ts'
+import type { ControlLoopObserver } from '../../cluster/health/loop-observer.ts'
+import type { HealthSnapshot } from '../../cluster/health/types.ts'
 
 /** Builds the input of the health endpoints and `netq config ts check` from the control loop's last round. */
 export function buildHealthSnapshot(

@@ -1,4 +1,4 @@
-/** The routes of port 9003 that netq itself probes, with GET. server/health/http.ts has the others. */
+/** The routes of port 9003 that netq itself probes, with GET. cluster/health/http.ts has the others. */
 
 import type { Route } from '../protocol/route.ts'
 

@@ -93,7 +93,7 @@ const redisReport = z.object({
   engine: optionalField(storeEngineSchema),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   follows: optionalField(safeNameSchema),
-  /** True if it follows that master through the two servers' cts-auth (server/peers/replication-relay.ts). */
+  /** True if it follows that master through the two servers' cts-auth (cluster/peers/replication-relay.ts). */
   isRelayed: optionalField(z.boolean()),
   linkUp: z.boolean(),
   /**
@@ -303,7 +303,7 @@ export const reportFieldsSchema = z.object({
   duties: optionalField(reportedDutiesSchema),
   /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
   auditBacklog: optionalField(z.number()),
-  /** Agents that keep asking this replica for the master, if any (server/health/searching-agents.ts). */
+  /** Agents that keep asking this replica for the master, if any (cluster/health/searching-agents.ts). */
   searchingAgents: optionalField(searchingAgentsSchema),
   /** The process that hit its connection limit in the last few seconds. */
   refuses: optionalField(redisProcess),

@@ -28,7 +28,7 @@ export interface PeerRoute<Response = unknown> extends Route {
   readonly isOpenToProposed?: true
 }
 
-/** server/peers/server.ts says what each does. SETTING_WRITE_RPCS has those of settings. */
+/** cluster/peers/server.ts says what each does. SETTING_WRITE_RPCS has those of settings. */
 export const peerRoutes = {
   report: {
     path: '/v1/report',

@@ -46,7 +46,7 @@ export interface RequestFlags {
  */
 export type RouteRole = 'anyone' | 'service' | Exclude<UserRole, 'reader'>
 
-/** A route of cts-auth's admin API. server/auth/authorize.ts enforces and audits it. */
+/** A route of cts-auth's admin API. access/auth/authorize.ts enforces and audits it. */
 export interface AdminRoute extends Route {
   readonly role: RouteRole
   /** The command's name in the audit log and in a refusal. The default is the path. */

@@ -1,13 +1,13 @@
 import type { FastifyInstance } from 'fastify'
-import { ConfigError } from '../../config/yaml-validation.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
-import { serveRoute } from '../../http/serve-route.ts'
-import type { Logger } from '../../platform/log.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-} from '../../server/api/core/forward-to-master.ts'
+} from '../../cluster/api/core/forward-to-master.ts'
+import { ConfigError } from '../../config/yaml-validation.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import type { Logger } from '../../platform/log.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatCustomChecksField, readCustomChecks } from '../../store/settings/read.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

@@ -1,13 +1,13 @@
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { type ClusterPollResult, pollCluster } from '../../server/api/core/cluster-poll.ts'
+import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   type SettingView,
-} from '../../server/api/core/forward-to-master.ts'
-import { listOlderServers } from '../../server/api/core/require-protocol.ts'
+} from '../../cluster/api/core/forward-to-master.ts'
+import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from './modes.ts'
 

@@ -1,9 +1,9 @@
 /** Single sign-on is access control, so the configuration file does not have it. */
 
 import { randomUUID } from 'node:crypto'
+import { checkProvider } from '../../access/auth/sso/provider.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { checkProvider } from '../../server/auth/sso/provider.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'

@@ -1,14 +1,14 @@
-import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { type ClusterPollResult, pollCluster } from '../../server/api/core/cluster-poll.ts'
+import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
+import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   type SettingView,
-} from '../../server/api/core/forward-to-master.ts'
-import { listOlderServers } from '../../server/api/core/require-protocol.ts'
-import { truncateHostList } from '../../server/api/settings/decommission.ts'
+} from '../../cluster/api/core/forward-to-master.ts'
+import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
+import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'

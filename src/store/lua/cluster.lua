@@ -1,6 +1,6 @@
 -- The master's heartbeat, the cluster membership and the scalar settings. Called by cts-auth.
 
--- The version of the key layout. server/backup/store-summary.ts checks it before a restore.
+-- The version of the key layout. cluster/backup/store-summary.ts checks it before a restore.
 local FORMAT_VERSION = '@FORMAT@'
 -- The function name, hash, field and initial value of each setting in settings/framework/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }

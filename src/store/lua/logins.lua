@@ -1,4 +1,4 @@
--- The agents' logins, from which each server's cts-auth creates Redis users (server/logins/README.md).
+-- The agents' logins, from which each server's cts-auth creates Redis users (access/logins/README.md).
 
 local LOGINS, REVOKED, DEPARTED = DATA .. 'logins', CONTROL .. 'revoked', CONTROL .. 'departed'
 -- The owner of a hostname whose agent was revoked (settings/store-access/schema.ts). No digest starts with

@@ -1,5 +1,5 @@
 -- Restores a backup. Called by cts-auth. settings/framework/restore-rules.ts declares what happens to each
--- key, and server/backup/restore-plan.ts predicts it for the operator.
+-- key, and cluster/backup/restore-plan.ts predicts it for the operator.
 
 -- Checks whether stream entry ID a is later than b.
 local function is_after(a, b)
@@ -184,7 +184,7 @@ local function swap(id, name)
 end
 
 -- netq_restore begin|stage|ready|fence|drop|swap id [name]
--- Runs one step of a restore (src/server/backup/README.md). Fails with STALE if another restore is staged.
+-- Runs one step of a restore (src/cluster/backup/README.md). Fails with STALE if another restore is staged.
 -- - begin: discards any staged keys, and starts staging `id`
 -- - stage: follows each write, and records that staging is still in progress
 -- - ready: marks staging as complete; a replica that has this mark has all staged keys

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { demoteMaster, promoteWhenCaughtUp } from '../../../src/server/redis/switchover.ts'
+import { demoteMaster, promoteWhenCaughtUp } from '../../../src/cluster/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'

@@ -32,7 +32,7 @@ function readServerList(rig: FailoverRig, address: string): string {
   return proposal ? 'a change is under way' : (desired?.order.join(' ') ?? '')
 }
 
-// test/unit/server/control/interruptions.test.ts cuts the network at every other step.
+// test/unit/cluster/control/interruptions.test.ts cuts the network at every other step.
 test('a switchover either completes or is abandoned if its servers are partitioned as it starts', async () => {
   const rig = await createNamespacedRig()
   const [a, b, c] = rig.addresses

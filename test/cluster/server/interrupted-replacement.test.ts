@@ -9,7 +9,7 @@ enableBreakpoints()
 loadedClusterForEach()
 
 describe('a replacement', () => {
-  // test/unit/server/control/interruptions.test.ts interrupts every other step.
+  // test/unit/cluster/control/interruptions.test.ts interrupts every other step.
   test('proceeds while cts-auth on the master is down, without changing the master', async () => {
     const { address } = await cluster.newServer('ts04')
     const { master, order } = await cluster.waitForAgreement(three)

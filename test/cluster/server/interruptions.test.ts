@@ -19,7 +19,7 @@ enableBreakpoints()
 loadedClusterForAll()
 
 describe('a switchover', () => {
-  // test/unit/server/control/interruptions.test.ts interrupts every other step.
+  // test/unit/cluster/control/interruptions.test.ts interrupts every other step.
   test('is completed by the successor if cts-auth on the old master dies after the demotion', async () => {
     const { master, order } = await cluster.waitForAgreement(three)
     const [next = '', third = ''] = order.split(' ').filter((ip) => ip !== master)

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { MasterLossDetector } from '../../../src/server/control/observe/master-loss-detector.ts'
+import { MasterLossDetector } from '../../../src/cluster/control/observe/master-loss-detector.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { PingConnection } from '../../../src/store/client/ping-connection.ts'
 import { freshAddresses } from '../../support/addresses.ts'

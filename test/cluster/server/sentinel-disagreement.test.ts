@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decideNextAction } from '../../../src/server/control/decide/decide.ts'
+import { decideNextAction } from '../../../src/cluster/control/decide/decide.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { A, B, C, healthy, sentinel, view } from '../../support/server/model/reports.ts'

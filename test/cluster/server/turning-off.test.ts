@@ -42,7 +42,7 @@ async function expectOff(...names: readonly string[]): Promise<void> {
 }
 
 describe('turning HA off', () => {
-  // test/unit/server/control/interruptions.test.ts interrupts every other step.
+  // test/unit/cluster/control/interruptions.test.ts interrupts every other step.
   test('completes with a frozen Sentinel, when cts-auth on the master is killed midway', async () => {
     const one = cluster.getServer('ts01')
     const two = cluster.getServer('ts02')

@@ -2,6 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
+import { createPeerServer as createOlderPeerServer } from '../../../src/cluster/peers/server.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { PEER_PORT } from '../../../src/contracts/protocol/peer.ts'
 import { callDaemon } from '../../../src/http/client/rpc-client.ts'
@@ -9,9 +12,6 @@ import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
-import { createPeerServer as createOlderPeerServer } from '../../../src/server/peers/server.ts'
-import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { connectAsAdmin } from '../../../src/store/client/admin-connection.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { readAuditLog } from '../../../src/store/read/audit-log.ts'
@@ -37,8 +37,8 @@ async function loadWithNewSetting() {
   return {
     ...(await import('../../../src/app/cts-auth.ts')),
     ...(await import('../../../src/cli/main.ts')),
-    ...(await import('../../../src/server/peers/client.ts')),
-    ...(await import('../../../src/server/peers/server.ts')),
+    ...(await import('../../../src/cluster/peers/client.ts')),
+    ...(await import('../../../src/cluster/peers/server.ts')),
   }
 }
 

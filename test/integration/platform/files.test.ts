@@ -175,7 +175,7 @@ it('only known modules rename files, because an unsynced rename is undone by a p
     'notifier/state-file.ts',
     'platform/files.ts',
     'platform/lock.ts',
-    'server/backup/create.ts',
-    'server/redis/data-directory.ts',
+    'cluster/backup/create.ts',
+    'cluster/redis/data-directory.ts',
   ])
 })

@@ -8,6 +8,8 @@ import { AgentDaemon } from '../../../src/app/netq-agent.ts'
 import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
 import { StatsDaemon } from '../../../src/app/netq-stats-pushd.ts'
 import { getConnectionStatus, readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
+import { probeLocalServices } from '../../../src/cluster/control/observe/local-probe.ts'
+import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import {
   readAdminPassword,
   readSecrets,
@@ -22,8 +24,6 @@ import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { VERSIONED_FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
-import { probeLocalServices } from '../../../src/server/control/observe/local-probe.ts'
-import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'

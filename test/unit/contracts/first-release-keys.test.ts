@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
+import { toFailoverHistoryJson } from '../../../src/cluster/control/observe/failover-history.ts'
+import { toServerDetailJson } from '../../../src/cluster/control/observe/server-detail.ts'
+import { buildServerStatusRows } from '../../../src/cluster/control/observe/server-status-table.ts'
 import { toRedactedOverview } from '../../../src/notifier/config-overview.ts'
-import { toFailoverHistoryJson } from '../../../src/server/control/observe/failover-history.ts'
-import { toServerDetailJson } from '../../../src/server/control/observe/server-detail.ts'
-import { buildServerStatusRows } from '../../../src/server/control/observe/server-status-table.ts'
 import { agent, FakeReader, NOW, show } from '../../support/query/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 

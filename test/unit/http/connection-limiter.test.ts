@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as secureConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import {
   type ConnectionLimits,
   getClientId,
@@ -16,7 +17,6 @@ import {
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from '../../../src/http/connection-limiter.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 

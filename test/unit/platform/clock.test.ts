@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
+import { SessionManager } from '../../../src/access/auth/sessions.ts'
+import { findNewestBackup } from '../../../src/cluster/backup/files.ts'
 import { isRecent } from '../../../src/contracts/protocol/recency.ts'
-import { SessionManager } from '../../../src/server/auth/sessions.ts'
-import { findNewestBackup } from '../../../src/server/backup/files.ts'
 
 const YEAR_MS = 365 * 86_400_000
 

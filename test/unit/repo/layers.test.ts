@@ -38,27 +38,27 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/settings/cli': ['cli', 'grammar', 'tables', 'contracts', 'config', 'platform', 'text'],
   'src/settings/shared': ['contracts', 'tables', 'config', 'text'],
-  'src/server/api': [
+  'src/cluster/api': [
     'settings/server',
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['server/audit', 'server/auth', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
   ],
-  'src/server/control': [
+  'src/cluster/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['http', 'store', 'contracts', 'config', 'platform', 'text'],
   ],
-  'src/server/ratelimit': ['server/redis', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/server/peers': ['server/pki', 'server/redis', 'contracts', 'http', 'platform', 'text'],
-  'src/server/pki': ['server/redis', 'contracts', 'http', 'platform', 'text'],
-  'src/server/redis': ['store', 'contracts', 'config', 'platform', 'text'],
-  'src/server/probes': ['store', 'contracts', 'tables', 'text'],
-  'src/server/pollers': ['store', 'contracts', 'platform', 'text'],
-  'src/server/logins': ['server/redis', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/server/hosts': ['network/graph', 'network/expectations', 'store', 'contracts'],
-  'src/server/audit': ['notifier', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/server/auth': ['server/audit', 'http', 'contracts', 'platform', 'text'],
-  'src/server/backup': ['store', 'contracts', 'config', 'platform', 'text'],
-  'src/server/health': ['http', 'store', 'contracts', 'tables', 'platform', 'text'],
+  'src/access/ratelimit': ['server/redis', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
+  'src/cluster/peers': ['server/pki', 'server/redis', 'contracts', 'http', 'platform', 'text'],
+  'src/cluster/pki': ['server/redis', 'contracts', 'http', 'platform', 'text'],
+  'src/cluster/redis': ['store', 'contracts', 'config', 'platform', 'text'],
+  'src/cluster/probes': ['store', 'contracts', 'tables', 'text'],
+  'src/cluster/pollers': ['store', 'contracts', 'platform', 'text'],
+  'src/access/logins': ['server/redis', 'store', 'contracts', 'config', 'platform', 'text'],
+  'src/cluster/hosts': ['network/graph', 'network/expectations', 'store', 'contracts'],
+  'src/access/audit': ['notifier', 'store', 'contracts', 'config', 'platform', 'text'],
+  'src/access/auth': ['server/audit', 'http', 'contracts', 'platform', 'text'],
+  'src/cluster/backup': ['store', 'contracts', 'config', 'platform', 'text'],
+  'src/cluster/health': ['http', 'store', 'contracts', 'tables', 'platform', 'text'],
   'src/collect': ['contracts', 'tables', 'platform', 'text'],
   'src/agent': ['collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
   'src/poller': ['agent', 'collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
@@ -75,7 +75,7 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/notifier': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   'src/container': ['http', 'contracts', 'config', 'platform', 'text'],
-  'src/support': ['contracts', 'http', 'store', 'config', 'platform'],
+  'src/cluster/support': ['contracts', 'http', 'store', 'config', 'platform'],
   'src/stats': ['http', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/history': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   // The model does no I/O, and each of its directories builds on those before it.
@@ -253,11 +253,11 @@ describe('single responsibility', () => {
   })
 
   it('the cts-auth API polls its peers in one module', () => {
-    const commands = files.filter((file) => file.startsWith('src/server/api/'))
+    const commands = files.filter((file) => file.startsWith('src/cluster/api/'))
     const asking = commands.filter((file) =>
       /\.pollPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
     )
-    expect(asking).toEqual(['src/server/api/core/cluster-poll.ts'])
+    expect(asking).toEqual(['src/cluster/api/core/cluster-poll.ts'])
   })
 
   it('the message catalogs do not import the wire protocols', () => {

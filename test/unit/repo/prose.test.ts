@@ -31,7 +31,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cli/core/command.ts': { why: 'command syntax', literals: ['/(?<=^netq ).*/'] },
   'src/cli/parse/object-forms.ts': { why: 'command syntax', literals: ['*'] },
   'src/cli/parse/other-tools.ts': { why: 'command syntax', literals: ['*'] },
-  'src/server/auth/sso/provider.ts': { why: 'openid-client', literals: ['/JWS algorithm|JW[ST] "alg"/'] },
+  'src/access/auth/sso/provider.ts': { why: 'openid-client', literals: ['/JWS algorithm|JW[ST] "alg"/'] },
   'src/cli/parse/secret-words.ts': { why: 'command syntax', literals: ['*'] },
   'src/settings/api-tokens/scopes.ts': {
     why: 'query names',
@@ -89,23 +89,23 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/network/filtering/side-effects.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/nft-parser.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/forwarding/route-registry.ts': { why: 'names of routing protocols', literals: ['*'] },
-  'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
+  'src/cluster/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
-  'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
+  'src/access/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
   'src/settings/framework/server/unresolved-secrets.ts': { why: 'formats of secrets', literals: ['*'] },
   'src/settings/notifier/field-schemas.ts': { why: 'PEM', literals: ['PRIVATE KEY-----'] },
   'src/notifier/channels/smtp-errors.ts': { why: 'SMTP commands and replies', literals: ['*'] },
-  'src/server/backup/files.ts': {
+  'src/cluster/backup/files.ts': {
     why: 'file names',
     literals: [
       '/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz(\\.age)?$/',
     ],
   },
-  'src/server/backup/encryption.ts': { why: 'the age format', literals: ['BEGIN AGE ENCRYPTED FILE'] },
+  'src/cluster/backup/encryption.ts': { why: 'the age format', literals: ['BEGIN AGE ENCRYPTED FILE'] },
   'src/platform/age.ts': { why: 'the age library', literals: ['no identity matched'] },
-  'src/server/pki/certificate-validation.ts': { why: 'PEM and X.509', literals: ['*'] },
-  'src/server/pki/installed-certificate.ts': { why: 'PEM', literals: ['-----BEGIN CERTIFICATE-----'] },
-  'src/server/backup/temp-redis.ts': {
+  'src/cluster/pki/certificate-validation.ts': { why: 'PEM and X.509', literals: ['*'] },
+  'src/cluster/pki/installed-certificate.ts': { why: 'PEM', literals: ['-----BEGIN CERTIFICATE-----'] },
+  'src/cluster/backup/temp-redis.ts': {
     why: 'redis-server and zlib',
     literals: [
       "/Can't handle RDB format version/",
@@ -115,11 +115,11 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       'incorrect header check',
     ],
   },
-  'src/server/control/act/redis-tls.ts': {
+  'src/cluster/control/act/redis-tls.ts': {
     why: 'PEM',
     literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
   },
-  'src/server/control/observe/local-probe.ts': {
+  'src/cluster/control/observe/local-probe.ts': {
     why: 'Sentinel, and its configuration',
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
@@ -131,7 +131,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       '/Permission denied|Operation not permitted|Read-only file system/',
     ],
   },
-  'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
+  'src/cluster/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup-layout.ts': {
     why: 'file names',
     literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/', '/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
@@ -163,8 +163,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
   'src/notifier/config/parse.ts': { why: "a value in NetQ's netq.yml", literals: ['/^debug$/i'] },
   'src/settings/custom-checks/conditions.ts': { why: 'condition syntax', literals: ['*'] },
-  'src/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
-  'src/support/redact.ts': { why: 'configuration keys', literals: ['*'] },
+  'src/cluster/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
+  'src/cluster/support/redact.ts': { why: 'configuration keys', literals: ['*'] },
 }
 
 const REGEX =

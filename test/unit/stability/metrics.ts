@@ -1,5 +1,5 @@
+import { createHealthServer } from '../../../src/cluster/health/http.ts'
 import { listNetworkMetrics } from '../../../src/query/metrics/catalog.ts'
-import { createHealthServer } from '../../../src/server/health/http.ts'
 import {
   COMPLETE_SNAPSHOTS,
   HISTORY_STATS,

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
+import { readUnforwarded } from '../../../access/audit/syslog-forwarder.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
-import { readUnforwarded } from '../../../server/audit/syslog-forwarder.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readAuditState } from '../../../store/read/audit-log.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'

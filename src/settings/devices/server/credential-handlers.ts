@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
   type SettingView,
-} from '../../../server/api/core/forward-to-master.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'

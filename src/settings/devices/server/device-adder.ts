@@ -1,3 +1,5 @@
+import { openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
@@ -9,8 +11,6 @@ import { callRoute } from '../../../http/client/call-route.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { openLocalStore } from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'

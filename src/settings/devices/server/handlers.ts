@@ -1,5 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
+import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
+import { type StreamingCommand, streamSteps } from '../../../cluster/api/core/stream-steps.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
@@ -13,8 +15,6 @@ import { pollerProfileRoute, pollerRecordRoute } from '../../../contracts/poller
 import { callRoute } from '../../../http/client/call-route.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
-import { openLocalStore, replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
-import { type StreamingCommand, streamSteps } from '../../../server/api/core/stream-steps.ts'
 import { parseProfiles } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'

@@ -5,8 +5,8 @@ import {
   type MasterForwardDeps,
   openLocalStore,
   writeSetting,
-} from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { EditConflictError, type EditContext } from './section.ts'
 
 const DEFAULT_MAX_ATTEMPTS = 10

@@ -1,19 +1,19 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { changeSetting } from '../../../contracts/change-gate/storage.ts'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
-import { checkHostPatterns } from '../../../server/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
+import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
+import { changeSetting } from '../../../contracts/change-gate/storage.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'

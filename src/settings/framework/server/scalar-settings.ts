@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
-import { pollCluster } from '../../../server/api/core/cluster-poll.ts'
+import { fetchEnrollmentView } from '../../../access/api/enrollment.ts'
+import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
   type SettingView,
-} from '../../../server/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
-import { fetchEnrollmentView } from '../../../server/api/settings/enrollment.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
 import { fetchClearTextView, requireTlsReady } from '../../clear-text/section.ts'
 import { fetchReadAccessView, requireReadAccessSupport } from '../../read-access/section.ts'

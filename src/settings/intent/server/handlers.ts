@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
+import {
+  type MasterForwardDeps,
+  replyWithCommandResults,
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
+import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import type { CommandResult } from '../../../contracts/messages/command-results.ts'
 import type { AdminRoute, RouteInput } from '../../../contracts/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
-import {
-  type MasterForwardDeps,
-  replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
-import { readAgents } from '../../../server/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../server/api/core/require-protocol.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   addLabels,

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'

@@ -1,10 +1,10 @@
 import type { FastifyInstance } from 'fastify'
+import { replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import type { NotifierApiDeps } from '../../../notifier/api.ts'
 import { describeFilterOrder, describeRule, vetRuleValue } from '../../../notifier/config/rule-report.ts'
-import { replyWithCommandResults } from '../../../server/api/core/forward-to-master.ts'
 import { editNotifierRoute } from '../routes.ts'
 import { applyNotifierEdit } from './edits.ts'
 

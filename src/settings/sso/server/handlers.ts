@@ -1,13 +1,13 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
+import { listRedirectUris } from '../../../access/auth/sso/redirect-uris.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
-} from '../../../server/api/core/forward-to-master.ts'
-import { listRedirectUris } from '../../../server/auth/sso/redirect-uris.ts'
+} from '../../../cluster/api/core/forward-to-master.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { readPemFiles } from '../../../../src/cli/core/pem-files.ts'
+import { combinePemFiles } from '../../../../src/cluster/pki/certificate-validation.ts'
 import type { PemContent } from '../../../../src/platform/net/certificate-formats.ts'
-import { combinePemFiles } from '../../../../src/server/pki/certificate-validation.ts'
 import { TestCa } from '../../../support/test-ca.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'pem-'))

@@ -15,6 +15,12 @@ import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { isBackupInLocalHistory } from '../../../../src/cluster/api/commands/restore-history.ts'
+import {
+  findHistoryBackups,
+  requireHistoryKeys,
+  stageHistoryRestore,
+} from '../../../../src/cluster/backup/history-restore-staging.ts'
 import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { encryptEarlierChains } from '../../../../src/history/backup/encrypt-earlier.ts'
@@ -24,12 +30,6 @@ import { pruneBefore } from '../../../../src/history/maintenance/time-retention.
 import { readStateAt } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
-import {
-  findHistoryBackups,
-  requireHistoryKeys,
-  stageHistoryRestore,
-} from '../../../../src/server/backup/history-restore-staging.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
 import {
   listBackupChains,

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
 import {
   type CertificateVerifier,
   PinnedPool,
@@ -16,7 +17,6 @@ import {
 } from '../../../../src/http/client/pinned-pool.ts'
 import { type HttpRequest, readResponseBody, sendRequest } from '../../../../src/http/client/request.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 

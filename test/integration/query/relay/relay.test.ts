@@ -8,6 +8,8 @@ import { join } from 'node:path'
 import { PassThrough, type Readable } from 'node:stream'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
 import { createProblem } from '../../../../src/contracts/messages/problem.ts'
 import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
 import { PinnedServerCertificates } from '../../../../src/http/pinned-certificates.ts'
@@ -20,8 +22,6 @@ import { readNodeCredentials } from '../../../../src/query/relay/node-credential
 import { QueryRelay, readUpstreamServers } from '../../../../src/query/relay/relay.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
-import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
 const query: QueryRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }

@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
@@ -19,8 +21,6 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { MAX_SITE_BYTES } from '../../../../src/query/sites/answer.ts'
 import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
-import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import type { SiteServer } from '../../../../src/settings/sites/schema.ts'
 import { requireAcceptedToken } from '../../../../src/settings/sites/server/verification.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'

@@ -2,9 +2,9 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { AuditRecorder } from '../../../../src/access/audit/recorder.ts'
 import { formatAuditAction } from '../../../../src/contracts/events/audit.ts'
 import { createLog } from '../../../../src/platform/log.ts'
-import { AuditRecorder } from '../../../../src/server/audit/recorder.ts'
 import { configurationCommands } from '../../../../src/settings/framework/cli/configuration-commands.ts'
 import {
   applyConfigurationRoute,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { LocalRestoreStaging, stageBackupForRestore } from '../../../../src/server/backup/restore-staging.ts'
+import { LocalRestoreStaging, stageBackupForRestore } from '../../../../src/cluster/backup/restore-staging.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readAlertNotifications, readAlerts } from '../../../../src/store/read/alerts.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'

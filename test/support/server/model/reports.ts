@@ -1,3 +1,4 @@
+import type { ControlDecisionInput } from '../../../../src/cluster/control/decide/types.ts'
 import type {
   PeerPollResult,
   RedisReport,
@@ -7,7 +8,6 @@ import type {
 import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
 import { unreachableReasons } from '../../../../src/contracts/messages/unreachable-reasons.ts'
 import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
-import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 
 export const A = '10.0.0.5'
 export const B = '10.0.0.6'

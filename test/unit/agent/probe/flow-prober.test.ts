@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
 import { FlowProber } from '../../../../src/agent/probe/flow-prober.ts'
+import { selectFlowProbes } from '../../../../src/cluster/probes/flow-probes.ts'
 import { assignmentSchema } from '../../../../src/contracts/protocol/probe-assignment.ts'
 import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
-import { selectFlowProbes } from '../../../../src/server/probes/flow-probes.ts'
 
 test('tells an open port from a closed one, and doubts at the first failure', async () => {
   const server = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.4')

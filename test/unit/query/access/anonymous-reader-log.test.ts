@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { findClearTextLockouts, findReaderLockouts } from '../../../../src/access/api/harden.ts'
 import { progressSteps } from '../../../../src/contracts/messages/progress.ts'
 import {
   ANONYMOUS_READER_TTL_MS,
   MAX_ANONYMOUS_READERS,
 } from '../../../../src/contracts/protocol/read-access.ts'
 import { AnonymousReaderLog } from '../../../../src/query/access/anonymous-reader-log.ts'
-import { findClearTextLockouts, findReaderLockouts } from '../../../../src/server/api/security/harden.ts'
 
 let enrolled: Set<string>
 let log: AnonymousReaderLog

@@ -1,0 +1,36 @@
+import type { FastifyInstance } from 'fastify'
+import { decommissionHosts } from '../../cluster/api/commands/decommission.ts'
+import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
+import { isConfirmed, serveCommand } from '../../cluster/api/core/stream-steps.ts'
+import { decommissionRoute, hardenRoute } from '../../contracts/access/routes.ts'
+import type { Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { acceptAgentRoute } from '../../settings/enrollment/routes.ts'
+import { acceptAgents, parseAcceptRequest } from './enrollment.ts'
+import { hardenCluster } from './harden.ts'
+
+/** Registers the commands that admit hosts, remove them, and lock out the rest. */
+export function registerAccessRoutes(
+  server: FastifyInstance,
+  deps: AdminCommandDeps & { readonly paths: InstallPaths; readonly log: Logger },
+): void {
+  const { log } = deps
+  serveCommand(server, log, acceptAgentRoute, (request) => {
+    const approval = parseAcceptRequest(request.input, isConfirmed(request))
+    return (emit) => acceptAgents(deps, approval, emit)
+  })
+  serveCommand(
+    server,
+    log,
+    decommissionRoute,
+    (request) => (emit) => decommissionHosts(deps, { ...request.input, yes: isConfirmed(request) }, emit),
+  )
+  serveCommand(
+    server,
+    log,
+    hardenRoute,
+    ({ body }) =>
+      (emit) =>
+        hardenCluster(deps, body ?? {}, emit),
+  )
+}

@@ -1,0 +1,47 @@
+import type { FastifyInstance } from 'fastify'
+import {
+  type MasterForwardDeps,
+  replyWithCommandResults,
+  writeSetting,
+  writeSettingOnMaster,
+} from '../../cluster/api/core/forward-to-master.ts'
+import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
+import { commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import {
+  agentLoginRoute,
+  type LoginEdit,
+  type LoginEditResult,
+} from '../../contracts/protocol/agent-login.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import { revokeAgentRoute } from '../../settings/enrollment/routes.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
+
+/** Asks the local Redis for the master instead of polling the cluster, because anyone can cause this call. */
+export async function editLogins(
+  deps: Omit<MasterForwardDeps, 'view'>,
+  edit: LoginEdit,
+): Promise<LoginEditResult> {
+  const [role, master, , link] = await (await deps.local.redis()).role()
+  if (role !== 'master' && link !== 'connected') throw new ApiError(apiErrors.create('nobody-to-keep-it'))
+  return writeSettingOnMaster(deps, role === 'master' ? deps.self : String(master), 'logins', edit)
+}
+
+/** Registers the agents' login requests, which netqd passes on, and `netq config ts revoke agent`. */
+export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  serveRoute(server, agentLoginRoute, ({ input }) => editLogins(deps, { do: 'grant', ...input }))
+  serveRoute(server, revokeAgentRoute, async ({ input: { hostname }, body }, reply) => {
+    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
+    const { revoked = [] } = await writeSetting(deps, 'logins', {
+      do: 'revoke',
+      host: normalizeHostname(hostname),
+    })
+    if (revoked.length === 0) throw new ApiError(apiErrors.create('no-agent-to-revoke', { hostname }))
+    return replyWithCommandResults(
+      reply,
+      body,
+      commandResults.create('agent-revoked', { hostnames: revoked }),
+    )
+  })
+}

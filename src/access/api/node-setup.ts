@@ -1,0 +1,72 @@
+import { randomBytes } from 'node:crypto'
+import type { FastifyInstance } from 'fastify'
+import { openLocalStore, replyWithCommandResults } from '../../cluster/api/core/forward-to-master.ts'
+import { findServedScript, formatPastedLine } from '../../cluster/api/core/pasted-line.ts'
+import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
+import { findReachableAddress, saveReachableAddress } from '../../cluster/peers/reachable-address.ts'
+import { checkEnrollmentTokenRoute, installLineRoute } from '../../contracts/access/routes.ts'
+import { commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { WARNING_HEADER } from '../../contracts/protocol/local-api.ts'
+import { INSTALL_SCRIPT, type TokenCheck } from '../../contracts/protocol/node-setup.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import type { EnrollmentToken } from '../../settings/framework/named-setting.ts'
+import type { SettingsDeps } from '../../settings/framework/server/named-settings.ts'
+import { readEnrollmentSettings } from '../../store/settings/read.ts'
+import { hashEnrollmentToken } from '../../store/settings/tokens.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { createEnrollmentToken } from './enrollment.ts'
+
+interface NodeSetupDeps extends SettingsDeps {
+  readonly paths: InstallPaths
+  /** Undefined on a standalone server that was given none. */
+  readonly address: string | undefined
+}
+
+/** Registers `netq setup node`, and the check with which its line begins. */
+export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetupDeps): void {
+  serveRoute(server, installLineRoute, async ({ input, body, raw }, reply) => {
+    const { address: entered, forMs } = input
+    const address = entered ?? deps.address ?? findReachableAddress(deps.paths)
+    if (address === undefined) throw new ApiError(apiErrors.create('own-address-unknown'))
+    const script = findServedScript(deps.paths, INSTALL_SCRIPT)
+    if (!script) throw new ApiError(apiErrors.create('no-downloads'))
+    // An older master would let the token work forever.
+    await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
+    const { choice: enrollment } = await readEnrollmentSettings(await openLocalStore(deps))
+    const created = Date.now()
+    const name = `setup-${randomBytes(3).toString('hex')}`
+    const until = created + forMs
+    const token = await createEnrollmentToken(deps, {
+      name,
+      created,
+      until,
+      by: `${deps.resolveUser(raw)} on ${deps.self}`,
+    })
+    if (entered !== undefined && deps.address === undefined) saveReachableAddress(deps.paths, entered)
+    const facts = { name, address, until: formatIsoSeconds(until) }
+    const line = commandResults.create('install-line', { line: formatPastedLine(script, address, token) })
+    if (enrollment === 'open') {
+      const warning = commandResults.format(commandResults.create('enrollment-still-open'))
+      reply.header(WARNING_HEADER, encodeURIComponent(warning))
+    }
+    return replyWithCommandResults(reply, body, commandResults.create('install-line-made', facts), line)
+  })
+  serveRoute(server, checkEnrollmentTokenRoute, async ({ input }): Promise<TokenCheck> => {
+    const { redis, keys } = await openLocalStore(deps)
+    const text = await redis.hget(keys.enrolmentTokens, hashEnrollmentToken(input.token))
+    const { until = Infinity } = JSON.parse(text ?? '{}') as Partial<EnrollmentToken>
+    const { desired, fingerprint, redis: local } = await deps.controller.report()
+    const pins = local?.certificates?.split(' ') ?? []
+    const toServer = (address: string) => ({
+      address,
+      fingerprint: pins.find((_, i) => pins[i - 1] === address),
+    })
+    return {
+      isValid: text !== null && Date.now() < until,
+      servers: desired?.formed ? desired.order.map(toServer) : [{ fingerprint }],
+    }
+  })
+}

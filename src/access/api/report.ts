@@ -1,0 +1,139 @@
+import type { FastifyInstance } from 'fastify'
+import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
+import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
+import {
+  type LocalStoreDeps,
+  openLocalStore,
+  replyFromLocalStore,
+} from '../../cluster/api/core/forward-to-master.ts'
+import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
+import { evaluateClusterKey } from '../../cluster/control/decide/key-rotation.ts'
+import { showSecurityRoute } from '../../contracts/access/routes.ts'
+import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
+import {
+  formatSecurityReport,
+  type SecurityFinding,
+  securityFindings,
+  toSecurityFindingJson,
+} from '../../contracts/messages/security-findings.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
+import { readAuditForwarding } from '../../settings/audit-syslog/server/handlers.ts'
+import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
+import { getClearTextMode } from '../../settings/clear-text/section.ts'
+import { listServersWithoutReadAccess, listUnreachableMembers } from '../../settings/read-access/section.ts'
+import { listUnconfirmedServers } from '../../settings/store-access/section.ts'
+import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
+import { readNamedRecords } from '../../store/settings/read.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { readAccessSettings } from './access-settings.ts'
+
+const { create } = securityFindings
+
+/** Registers the route of `netq config ts show security`. Findings do not affect its exit status. */
+export function registerSecurityReportRoute(server: FastifyInstance, deps: LocalStoreDeps): void {
+  serveRoute(server, showSecurityRoute, async (request, reply) => {
+    const poll = await pollCluster(deps)
+    const stored = await findStoredWeaknesses(deps, poll).catch((error: unknown) => [
+      create('settings-unreadable', { problem: errorMessage(error) }),
+    ])
+    const findings = [...stored, ...findServerWeaknesses(poll)]
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => ({ findings: findings.map(toSecurityFindingJson) }),
+      text: () => formatSecurityReport(findings),
+    })
+  })
+}
+
+async function findStoredWeaknesses(
+  deps: LocalStoreDeps,
+  poll: ClusterPollResult,
+): Promise<SecurityFinding[]> {
+  const store = await openLocalStore(deps)
+  const [{ enrollment, readAccess, storeAccess, clearText }, hosts, tokens, recipients] = await Promise.all([
+    readAccessSettings(store),
+    readHostIdentities(store),
+    readNamedRecords(store, apiTokenSetting),
+    readNamedRecords(store, backupRecipientSetting),
+  ])
+  const findings: SecurityFinding[] = []
+  const { redis } = poll.mine
+  if (redis?.role !== 'master' && !redis?.linkUp)
+    findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
+  if (readAccess === 'open') findings.push(create('open-read-access'))
+  if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
+  const withoutLogins = listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins)
+  if (storeAccess === 'open') findings.push(create('open-store-access'))
+  else if (withoutLogins.length > 0) findings.push(create('store-access-ignored', { servers: withoutLogins }))
+  const unconfirmed = listUnconfirmedServers(poll).filter((ip) => !withoutLogins.includes(ip))
+  if (storeAccess === 'enrolled' && unconfirmed.length > 0)
+    findings.push(create('store-access-unconfirmed', { servers: unconfirmed }))
+  const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
+  if (clearText === 'allowed') findings.push(create('clear-text-permitted'))
+  else if (servers.length > 0) findings.push(create('clear-text-unconfirmed', { servers }))
+  const addHosts = (
+    code: 'hosts-without-secret' | 'hosts-known-by-address',
+    matches: (host: HostIdentity) => boolean,
+  ) => {
+    const names = hosts.filter(matches).map(({ hostname }) => hostname)
+    if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
+  }
+  addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
+  if (readAccess === 'enrolled' && storeAccess === 'open')
+    addHosts('hosts-known-by-address', ({ isKnownByAddress }) => isKnownByAddress)
+  const names = tokens.filter(({ until }) => until === undefined).map(({ name }) => name)
+  if (names.length > 0) findings.push(create('tokens-without-expiry', { names: names.sort(naturalCompare) }))
+  const withPlainCopies = poll.reports.filter(({ backups }) => backups?.unencrypted).map(({ ip }) => ip)
+  if (recipients.length === 0) findings.push(create('backups-not-encrypted'))
+  else if (withPlainCopies.length > 0)
+    findings.push(create('unencrypted-backups-remain', { servers: withPlainCopies }))
+  const withPlainHistory = poll.reports.filter(hasUnencryptedHistory).map(({ ip }) => ip)
+  if (recipients.length > 0 && withPlainHistory.length > 0)
+    findings.push(create('unencrypted-history-remains', { servers: withPlainHistory }))
+  return [...findings, ...findAuditWeaknesses(await readAuditForwarding(deps))]
+}
+
+/** A release that does not report the count encrypts no history backup. */
+const hasUnencryptedHistory = ({ backups }: ServerReport): boolean =>
+  backups?.unencryptedHistory === undefined
+    ? backups?.history?.last !== undefined
+    : backups.unencryptedHistory > 0
+
+function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForwarding>>): SecurityFinding[] {
+  if (!forwarding) return [create('audit-not-forwarded')]
+  const { protocol, problem } = forwarding
+  return [
+    ...(problem ? [create('audit-forwarding-fails', { problem: toPrintable(problem) })] : []),
+    ...(protocol === 'tls' ? [] : [create('audit-forwarded-in-clear')]),
+  ]
+}
+
+function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
+  const old = listServersWithoutReadAccess(poll.reports)
+  const unreachable = listUnreachableMembers(poll)
+  const { state = 'current', exposedTo: formerMembers = [] } = evaluateClusterKey(poll) ?? {}
+  const unrestarted = poll.reports.filter(({ outdated }) => outdated?.length).map(({ ip }) => ip)
+  return [
+    ...findCertificateWeaknesses(poll.reports, Date.now()),
+    ...(formerMembers.length > 0 ? [create('cluster-key-exposed', { formerMembers })] : []),
+    ...(formerMembers.length === 0 && state !== 'current' ? [create('key-rotation-unfinished')] : []),
+    ...(unrestarted.length > 0 ? [create('redis-not-restarted', { servers: unrestarted })] : []),
+    ...(old.length > 0 ? [create('servers-outdated', { servers: old })] : []),
+    ...(unreachable.length > 0 ? [create('servers-unchecked', { servers: unreachable })] : []),
+  ]
+}
+
+function findCertificateWeaknesses(reports: readonly ServerReport[], now: number): SecurityFinding[] {
+  const servers = reports.filter(({ installedCertificate }) => !installedCertificate).map(({ ip }) => ip)
+  const expiries = reports.flatMap(({ ip: server, installedCertificate: installed }) => {
+    const state = classifyCertificate(installed, now)
+    if (!installed || state === 'valid') return []
+    const validUntil = installed.validUntil / 1000
+    return create('certificate-expiry', { server, validUntil, hasExpired: state === 'expired' })
+  })
+  return [...(servers.length > 0 ? [create('generated-certificate', { servers })] : []), ...expiries]
+}

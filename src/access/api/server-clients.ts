@@ -1,0 +1,53 @@
+import type { ClusterPollResult } from '../../cluster/api/core/cluster-poll.ts'
+import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
+import {
+  anonymousReadersSchema,
+  MAX_CLEAR_TEXT_CLIENTS,
+  type ServerClients,
+} from '../../contracts/protocol/read-access.ts'
+import { anonymousReadersRoute } from '../../contracts/queries/routes.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { errorMessage } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { listClearTextClients } from '../../settings/clear-text/section.ts'
+import { listMembers, listServersWithoutReadAccess } from '../../settings/read-access/section.ts'
+
+type LocalClientsDeps = Pick<AdminCommandDeps, 'self' | 'local' | 'controller'> & {
+  readonly paths: InstallPaths
+}
+
+/** Lists this server's clients that hardening affects. */
+export async function listLocalClients(deps: LocalClientsDeps): Promise<ServerClients> {
+  const report = await deps.controller.report()
+  const options = { schema: anonymousReadersSchema }
+  const parts = await Promise.all([
+    listClearTextClients(deps, report).then(
+      (addresses) => ({ clearText: addresses.slice(0, MAX_CLEAR_TEXT_CLIENTS) }),
+      (error: unknown) => ({ clearTextProblem: errorMessage(error) }),
+    ),
+    callRoute(deps.paths.netqdSocket, anonymousReadersRoute, {}, undefined, options).then(
+      (anonymous) => ({ anonymous }),
+      (error: unknown) => ({ anonymousProblem: `netqd is not responding (${errorMessage(error)})` }),
+    ),
+  ])
+  return { ...parts[0], ...parts[1] }
+}
+
+/** Asks every member for its clients. A member that cannot tell is returned with the reason. */
+export function fetchClusterClients(
+  deps: LocalClientsDeps & Pick<AdminCommandDeps, 'peers'>,
+  poll: ClusterPollResult,
+): Promise<(ServerClients & { readonly server: string })[]> {
+  const old = listServersWithoutReadAccess(poll.reports)
+  const fetchClients = async (server: string) => {
+    if (old.includes(server)) throw new Error('it runs an older release')
+    return server === deps.self || !deps.peers ? listLocalClients(deps) : deps.peers.listClients(server)
+  }
+  const toProblems = (error: unknown) => ({
+    clearTextProblem: errorMessage(error),
+    anonymousProblem: errorMessage(error),
+  })
+  return Promise.all(
+    listMembers(poll).map(async (server) => ({ server, ...(await fetchClients(server).catch(toProblems)) })),
+  )
+}

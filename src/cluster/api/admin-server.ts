@@ -1,0 +1,56 @@
+import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
+import { registerAccessRoutes } from '../../access/api/access-routes.ts'
+import { registerSecurityReportRoute } from '../../access/api/report.ts'
+import { errorToOperatorProblem, problemToExitStatus } from '../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
+import { EXIT_STATUS_HEADER } from '../../contracts/protocol/local-api.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { requireDeclarations } from '../../http/serve-route.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
+import { toSafeJson } from '../../text/format/json.ts'
+import type { BackupRouteDeps } from './commands/backup-routes.ts'
+import { registerBackupRoutes } from './commands/backup-routes.ts'
+import { refuseContactDuringDrill } from './commands/drill.ts'
+import type { MembershipDeps } from './commands/membership-routes.ts'
+import { registerMembershipRoutes } from './commands/membership-routes.ts'
+import { registerRelayRoutes } from './commands/relay-routes.ts'
+import { registerClusterViewRoutes } from './status/cluster-view.ts'
+import type { StatusRouteDeps } from './status/status-routes.ts'
+import { registerStatusRoutes } from './status/status-routes.ts'
+
+export type AdminApiDeps = MembershipDeps & BackupRouteDeps & StatusRouteDeps
+
+/**
+ * Creates the HTTP API that cts-auth serves on its Unix sockets, with the routes of the cluster itself.
+ * app/cts-auth/admin-api.ts adds those of the other subsystems.
+ */
+export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
+  const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
+  const replyWithError = (reply: FastifyReply, error: unknown) => {
+    const known = errorToOperatorProblem(error)
+    // Fastify rejects a malformed request with a SyntaxError or RangeError, which is not a bug.
+    const problem =
+      known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, deps.log) : known
+    const exitStatus = problemToExitStatus(problem)
+    if (exitStatus !== undefined) reply.header(EXIT_STATUS_HEADER, exitStatus)
+    return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
+  }
+  server.setReplySerializer((payload) => toSafeJson(payload))
+  server.setErrorHandler(async (error, _request, reply) => replyWithError(reply, error))
+  server.setNotFoundHandler(async ({ method, url }, reply) =>
+    replyWithError(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
+  )
+  // Polling peers can take seconds; 102 Processing keeps the client waiting (cli/core/http-client.ts).
+  server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
+  requireDeclarations(server)
+  refuseContactDuringDrill(server, deps)
+  registerMembershipRoutes(server, deps)
+  registerBackupRoutes(server, deps)
+  registerStatusRoutes(server, deps)
+  registerClusterViewRoutes(server, deps)
+  registerRelayRoutes(server, deps)
+  registerSecurityReportRoute(server, deps)
+  registerAccessRoutes(server, deps)
+  return server
+}
