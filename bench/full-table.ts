@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { readUsage } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
-import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../src/base/protocol/local-api.ts'
 import { callDaemon } from '../src/http/client/rpc-client.ts'
 import { connectToStore, withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'

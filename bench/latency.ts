@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../src/base/protocol/local-api.ts'
 import { callDaemon } from '../src/http/client/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
 import { HOST, withNodeAgent } from './node-agent.ts'

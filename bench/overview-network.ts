@@ -1,6 +1,10 @@
 import type { LabServer } from '../lab/cluster/server.ts'
-import { ALERT_KEY_PREFIX, type AlertingStatus, type StoredAlert } from '../src/contracts/alerts/alert.ts'
-import { checkNames } from '../src/contracts/queries/check-specs.ts'
+import {
+  ALERT_KEY_PREFIX,
+  type AlertingStatus,
+  type StoredAlert,
+} from '../src/detect/definitions/alerts/alert.ts'
+import { checkNames } from '../src/query/definitions/check-specs.ts'
 import { formatClusterField } from '../src/store/read/alerts.ts'
 import { Clos } from './clos.ts'
 import { connectToStore } from './clusters.ts'

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { batchLineEncoders, parseBatchLine } from '../src/contracts/protocol/batch.ts'
+import { batchLineEncoders, parseBatchLine } from '../src/base/protocol/batch.ts'
 import type { RecordedAgentStatus } from '../src/history/ingest/agent-status-recorder.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../src/history/storage/chunk.ts'

@@ -1,6 +1,6 @@
+import { parseEntryTime } from '../../src/base/protocol/entry-id.ts'
+import type { ClusterHealth } from '../../src/cluster/definitions/health.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
-import type { ClusterHealth } from '../../src/contracts/cluster/health.ts'
-import { parseEntryTime } from '../../src/contracts/protocol/entry-id.ts'
 import { listClients } from '../../src/store/client/client-list.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync, symlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, relative } from 'node:path'
-import { CONSOLE_PORT } from '../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { readFileIfExists } from '../../src/platform/files.ts'
 import {

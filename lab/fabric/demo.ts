@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { CONSOLE_PORT } from '../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import type { BackgroundLoop } from '../../src/platform/daemon/background-loop.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'

@@ -5,7 +5,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import type { DeviceRecording } from '../../src/contracts/devices/poller-api.ts'
+import type { DeviceRecording } from '../../src/poller/definitions/poller-api.ts'
 import type { UserLogin } from '../../src/settings/devices/credential.ts'
 import { endChild, hasEnded } from '../util/child.ts'
 import { until } from '../util/until.ts'

@@ -6,7 +6,7 @@ import {
   parseBatchLine,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../src/contracts/protocol/batch.ts'
+} from '../../src/base/protocol/batch.ts'
 import type { AgentJournal } from './agent-journal.ts'
 import { StateModel } from './state-model.ts'
 

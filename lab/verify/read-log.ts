@@ -1,9 +1,5 @@
 import type { Redis } from 'ioredis'
-import {
-  type ChangeLogEntry,
-  parseLogEntry,
-  type RawStreamEntry,
-} from '../../src/contracts/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../src/base/protocol/batch.ts'
 
 /** A log entry with its raw fields, for comparison between servers. */
 export interface RawLogEntry extends ChangeLogEntry {

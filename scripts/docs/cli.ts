@@ -1,3 +1,4 @@
+import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
 import {
@@ -8,7 +9,6 @@ import {
   getValueHelp,
 } from '../../src/cli/core/command.ts'
 import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
-import { EXIT_STATUS } from '../../src/contracts/messages/exit-status.ts'
 import { isLateKeyword } from '../../src/grammar/late-keywords.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
 import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'

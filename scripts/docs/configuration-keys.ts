@@ -1,8 +1,8 @@
 /** The text of the configuration reference. Types, ranges and defaults come from the parsers. */
 
 import type { NetqConfig } from '../../src/config/netq-yml.ts'
-import { SEVERITIES } from '../../src/contracts/events/notifications.ts'
 import type { NotifierSettings } from '../../src/notifier/config/parse.ts'
+import { SEVERITIES } from '../../src/notifier/definitions/notifications.ts'
 import { EVENT_TYPES } from '../../src/tables/core/table.ts'
 import { codeList } from './markdown.ts'
 

@@ -1,5 +1,5 @@
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import { collectMetrics } from '../../src/cluster/health/metrics.ts'
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
 import { listNetworkMetrics } from '../../src/query/metrics/catalog.ts'
 import { COLLECTORS, type Collector } from '../../src/query/metrics/metric-set.ts'
 import type { MetricFamily } from '../../src/text/format/prometheus.ts'

@@ -1,6 +1,6 @@
+import { QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import type { CliCommand } from '../../src/cli/core/command.ts'
-import { QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
-import { REST_PATH_PREFIX } from '../../src/contracts/queries/routes.ts'
+import { REST_PATH_PREFIX } from '../../src/query/definitions/routes.ts'
 import {
   ACCEPTANCE_PATH_TEMPLATE,
   ACKNOWLEDGMENT_PATH_TEMPLATE,

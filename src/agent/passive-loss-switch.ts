@@ -1,6 +1,6 @@
-import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from '../contracts/protocol/monitored-addresses.ts'
-import { splitAssignment } from '../contracts/protocol/probe-assignment.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
+import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from './definitions/monitored-addresses.ts'
+import { splitAssignment } from './definitions/probe-assignment.ts'
 import type { PassiveLossListener, PassiveLossSource, RowSource } from './pipeline-interfaces.ts'
 import { ThrottledLog } from './throttled-log.ts'
 

@@ -3,10 +3,10 @@
  * the right. Acknowledgments, requests for a full sync, probe assignments and two settings are the feedback.
  */
 
+import type { Batch } from '../base/protocol/batch.ts'
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
-import type { Batch } from '../contracts/protocol/batch.ts'
-import type { DocumentKind, SampleData } from '../contracts/protocol/samples.ts'
-import type { AgentReportedInfo, CollectionFailure } from '../contracts/queries/store-reader.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../query/definitions/store-reader.ts'
+import type { DocumentKind, SampleData } from '../stats/definitions/samples.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import type { IpPrefix } from '../text/net/ip.ts'
@@ -31,7 +31,7 @@ export interface RowSource {
   readonly passiveLoss?: PassiveLossListener
 }
 
-/** Receives the setting `passive-loss` (contracts/protocol/monitored-addresses.ts). */
+/** Receives the setting `passive-loss` (agent/definitions/monitored-addresses.ts). */
 export interface PassiveLossListener {
   /** The master sends the addresses only if they have another version. */
   readonly addressesVersion: string
@@ -50,7 +50,7 @@ export interface PassiveLossSource {
   stop(): void
 }
 
-/** Receives the probe targets that the master assigns (contracts/protocol/probe-assignment.ts). */
+/** Receives the probe targets that the master assigns (agent/definitions/probe-assignment.ts). */
 export interface ProbeAssignmentListener {
   readonly isOn: boolean
   /** The master sends an assignment only if it has another version. */

@@ -1,7 +1,9 @@
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { writeToStream } from '../cli/core/io.ts'
 import { writeNodeApiToken } from '../config/node-api-token.ts'
+import { CONSOLE_PORT } from '../console/definitions/console-api.ts'
 import { AccountStore } from '../container/account-store.ts'
 import { issueOneTimePassword } from '../container/first-login.ts'
 import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from '../container/health.ts'
@@ -24,8 +26,6 @@ import {
   VOLUME_DIR,
 } from '../container/state-volume.ts'
 import { applyTmpfiles } from '../container/tmpfiles.ts'
-import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
-import { CONSOLE_PORT } from '../contracts/protocol/console-api.ts'
 import { ensureServiceLogFile } from '../platform/accounts.ts'
 import {
   buildContainerBackupCommand,

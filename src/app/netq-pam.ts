@@ -1,6 +1,5 @@
 import { existsSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LoginMessage } from '../contracts/protocol/console-api.ts'
 import type {
   AccountCheck,
   AccountCheckResponse,
@@ -9,8 +8,9 @@ import type {
   PamLogin,
   PamLoginStep,
   PamRequest,
-} from '../contracts/protocol/pam-helper.ts'
-import type { UserRole } from '../contracts/protocol/roles.ts'
+} from '../access/definitions/pam-helper.ts'
+import type { UserRole } from '../access/definitions/roles.ts'
+import type { LoginMessage } from '../console/definitions/console-api.ts'
 import { isAdministrator, isLocalAccount, isOperator } from '../platform/accounts.ts'
 import { isInContainer } from '../platform/daemon/container.ts'
 import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'

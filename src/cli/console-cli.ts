@@ -1,10 +1,10 @@
-import { EXIT_STATUS, UserError } from '../contracts/messages/exit-status.ts'
+import { EXIT_STATUS, UserError } from '../base/messages/exit-status.ts'
 import type {
   AdminActionRequest,
   AdminActionResult,
   AdminActionStep,
-} from '../contracts/protocol/console-api.ts'
-import { builtinQueries } from '../contracts/queries/specs.ts'
+} from '../console/definitions/console-api.ts'
+import { builtinQueries } from '../query/definitions/specs.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'

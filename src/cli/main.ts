@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'

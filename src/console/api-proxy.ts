@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../contracts/protocol/local-api.ts'
+import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../base/protocol/local-api.ts'
 import { sendToUnixSocket } from '../http/client/unix-socket.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { acceptsGzip } from './static-files.ts'

@@ -1,5 +1,5 @@
-import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
-import type { AdminRoute } from '../contracts/protocol/route.ts'
+import { CLIENT_ADDRESS_HEADER } from '../access/definitions/login.ts'
+import type { AdminRoute } from '../base/protocol/route.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import { sendToUnixSocket } from '../http/client/unix-socket.ts'
 import type { HttpReply } from '../http/reply.ts'

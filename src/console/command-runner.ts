@@ -1,13 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { MAX_ARGUMENT_CHARS } from '../base/protocol/local-api.ts'
 import type { ConsoleCaller } from '../cli/console-cli.ts'
-import type {
-  AdminActionEvent,
-  AdminActionRequest,
-  CommandOutputChunk,
-} from '../contracts/protocol/console-api.ts'
-import { MAX_ARGUMENT_CHARS } from '../contracts/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
+import type { AdminActionEvent, AdminActionRequest, CommandOutputChunk } from './definitions/console-api.ts'
 
 const MAX_BODY_BYTES = 16_384
 const MAX_WORDS = 200

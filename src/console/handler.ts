@@ -1,6 +1,39 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { type logInRoute, loginMethodsRoute } from '../contracts/access/routes.ts'
-import { consoleOverviewRoute, failoverHistoryRoute } from '../contracts/cluster/routes.ts'
+import {
+  type ConsoleAccount,
+  type SessionLookupResponse,
+  SSO_LOGIN_TIMEOUT_MS,
+} from '../access/definitions/login.ts'
+import { DOWNLOAD_PATH } from '../access/definitions/node-setup.ts'
+import { type logInRoute, loginMethodsRoute } from '../access/definitions/routes.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../base/messages/problem.ts'
+import type { AdminRoute, RouteBody } from '../base/protocol/route.ts'
+import { consoleOverviewRoute, failoverHistoryRoute } from '../cluster/definitions/routes.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { getRemoteAddress } from '../http/connection-limiter.ts'
+import { requireShallowJson } from '../http/json-depth.ts'
+import { sendReply, toErrorReply } from '../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
+import { readBodyText } from '../platform/net/body.ts'
+import type { InstallPaths } from '../platform/paths.ts'
+import { REST_ROOT } from '../query/definitions/routes.ts'
+import { applyConfigurationRoute, exportConfigurationRoute } from '../settings/framework/routes.ts'
+import { toSafeJson } from '../text/format/json.ts'
+import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
+import { normalizeIp } from '../text/net/ip.ts'
+import { parseJsonObject } from '../text/parse/json.ts'
+import { VERSION } from '../version.ts'
+import { proxyToNetqd } from './api-proxy.ts'
+import { callCtsAuth, relayToCtsAuth } from './auth-client.ts'
+import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
+import {
+  type ConsoleCompletion,
+  type ConsoleSession,
+  type LoginDialog,
+  SESSION_END_MESSAGES,
+  type SsoSession,
+} from './definitions/console-api.ts'
 import {
   CONSOLE_API_PREFIX,
   consoleActionRoute,
@@ -14,40 +47,7 @@ import {
   consoleSessionRoute,
   consoleSsoFinishRoute,
   consoleSsoStartRoute,
-} from '../contracts/console/routes.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
-import {
-  type ConsoleCompletion,
-  type ConsoleSession,
-  type LoginDialog,
-  SESSION_END_MESSAGES,
-  type SsoSession,
-} from '../contracts/protocol/console-api.ts'
-import {
-  type ConsoleAccount,
-  type SessionLookupResponse,
-  SSO_LOGIN_TIMEOUT_MS,
-} from '../contracts/protocol/login.ts'
-import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
-import type { AdminRoute, RouteBody } from '../contracts/protocol/route.ts'
-import { REST_ROOT } from '../contracts/queries/routes.ts'
-import { ClientRateLimit } from '../http/client-rate-limit.ts'
-import { getRemoteAddress } from '../http/connection-limiter.ts'
-import { requireShallowJson } from '../http/json-depth.ts'
-import { sendReply, toErrorReply } from '../http/reply.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
-import { errorMessage, type Logger } from '../platform/log.ts'
-import { readBodyText } from '../platform/net/body.ts'
-import type { InstallPaths } from '../platform/paths.ts'
-import { applyConfigurationRoute, exportConfigurationRoute } from '../settings/framework/routes.ts'
-import { toSafeJson } from '../text/format/json.ts'
-import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
-import { normalizeIp } from '../text/net/ip.ts'
-import { parseJsonObject } from '../text/parse/json.ts'
-import { VERSION } from '../version.ts'
-import { proxyToNetqd } from './api-proxy.ts'
-import { callCtsAuth, relayToCtsAuth } from './auth-client.ts'
-import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
+} from './definitions/routes.ts'
 import { DownloadHandler } from './downloads.ts'
 import { isManualPath, serveManual } from './manual.ts'
 import type { ConsoleSessionCache } from './sessions.ts'

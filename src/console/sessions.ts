@@ -1,24 +1,24 @@
-import {
-  finishSsoRoute,
-  logInRoute,
-  logOutRoute,
-  lookUpSessionRoute,
-  startSsoRoute,
-} from '../contracts/access/routes.ts'
-import type { SsoStartRequest } from '../contracts/protocol/console-api.ts'
 import type {
   ConsoleAccount,
   LoginResponse,
   SessionLookupResponse,
   SsoFinishResponse,
   SsoStartResponse,
-} from '../contracts/protocol/login.ts'
-import type { RouteBody } from '../contracts/protocol/route.ts'
+} from '../access/definitions/login.ts'
+import {
+  finishSsoRoute,
+  logInRoute,
+  logOutRoute,
+  lookUpSessionRoute,
+  startSsoRoute,
+} from '../access/definitions/routes.ts'
+import type { RouteBody } from '../base/protocol/route.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
+import type { SsoStartRequest } from './definitions/console-api.ts'
 
 /** PAM, directory services and identity providers can be slow. */
 const LOGIN_TIMEOUT_MS = 25_000

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { CONTAINER_PATHS, isContainerPrepared } from '../platform/daemon/container.ts'
 import { createSupervisor } from '../platform/daemon/supervisor.ts'
 import type { InstallPaths } from '../platform/paths.ts'

@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../base/messages/problem.ts'
 import type { Logger } from '../platform/log.ts'
 import type { PeerCredentials } from '../platform/native/ffi.ts'
 import { ClientRateLimit } from './client-rate-limit.ts'

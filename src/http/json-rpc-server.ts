@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:http'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../base/messages/problem.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 

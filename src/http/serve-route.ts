@@ -1,8 +1,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { validateRequest } from '../contracts/messages/error-http.ts'
-import { ApiError } from '../contracts/messages/errors.ts'
-import type { AdminRoute, RequestFlags, Route, RouteInput } from '../contracts/protocol/route.ts'
+import { validateRequest } from '../base/messages/error-http.ts'
+import { ApiError } from '../base/messages/errors.ts'
+import type { AdminRoute, RequestFlags, Route, RouteInput } from '../base/protocol/route.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {

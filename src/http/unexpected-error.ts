@@ -1,4 +1,4 @@
-import { createProblem, type ProblemDetails } from '../contracts/messages/problem.ts'
+import { createProblem, type ProblemDetails } from '../base/messages/problem.ts'
 import { describeUnexpectedError, isProgrammingError, type Logger } from '../platform/log.ts'
 
 /** Marks a failure as a bug when its type does not, such as one that a worker thread reported. */

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import type { QueryOutcome } from './run-query.ts'

@@ -1,29 +1,14 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import {
-  type CommandResult,
-  commandResults,
-  formatCommandResults,
-} from '../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
-import {
-  explainRoutingRoute,
-  notifierNamesRoute,
-  notifierServiceRoute,
-  showNotifierRoute,
-  testNotifierRoute,
-} from '../contracts/notifier/routes.ts'
-import {
-  type ClusterView,
-  type CompletionNames,
-  EXIT_STATUS_HEADER,
-} from '../contracts/protocol/local-api.ts'
-import { recordDeliveriesRoute } from '../contracts/relay/routes.ts'
+import { type CommandResult, commandResults, formatCommandResults } from '../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../base/messages/errors.ts'
+import { EXIT_STATUS } from '../base/messages/exit-status.ts'
+import { type ClusterView, type CompletionNames, EXIT_STATUS_HEADER } from '../base/protocol/local-api.ts'
 import { serveRoute } from '../http/serve-route.ts'
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { recordDeliveriesRoute } from '../query/definitions/relay-routes.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { listProxyWarnings } from './channels/proxy.ts'
@@ -32,6 +17,13 @@ import type { NotifierSettings } from './config/parse.ts'
 import { listIdleRuleWarnings } from './config/rule-report.ts'
 import type { RawNotifierSections } from './config/silence-edits.ts'
 import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
+import {
+  explainRoutingRoute,
+  notifierNamesRoute,
+  notifierServiceRoute,
+  showNotifierRoute,
+  testNotifierRoute,
+} from './definitions/routes.ts'
 import { explainRouting } from './dispatch/routing.ts'
 import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import { readProxyEnvironment } from './proxy-environment.ts'

@@ -1,4 +1,4 @@
-import type { PlannedChange } from '../contracts/change-gate/change.ts'
+import type { PlannedChange } from '../detect/definitions/change-gate/change.ts'
 import type { NotifierApiDeps } from './api.ts'
 import {
   appendSilence,

@@ -1,9 +1,9 @@
-import { VALIDATION_KEY_PREFIX } from '../contracts/events/system-events.ts'
-import { runQueryRoute } from '../contracts/queries/routes.ts'
-import type { StoreHealth } from '../contracts/queries/store-reader.ts'
+import { VALIDATION_KEY_PREFIX } from '../detect/definitions/events/system-events.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { runQueryRoute } from '../query/definitions/routes.ts'
+import type { StoreHealth } from '../query/definitions/store-reader.ts'
 import {
   isQuietValidation,
   isValidationDue,

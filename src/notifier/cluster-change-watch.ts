@@ -1,5 +1,5 @@
-import { MAX_VIEW_WAIT_MS, viewChangeSchema } from '../contracts/cluster/cluster-view-schema.ts'
-import { viewChangeRoute } from '../contracts/cluster/routes.ts'
+import { MAX_VIEW_WAIT_MS, viewChangeSchema } from '../cluster/definitions/cluster-view-schema.ts'
+import { viewChangeRoute } from '../cluster/definitions/routes.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import { ChangeSignal } from '../platform/daemon/trigger.ts'
 

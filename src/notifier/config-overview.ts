@@ -3,15 +3,15 @@ import {
   type DutyStatus,
   describeFailures,
   describeHandover,
-} from '../contracts/alerts/duties.ts'
-import { formatRule } from '../contracts/events/notifications.ts'
-import { findWindow } from '../contracts/events/silence.ts'
+} from '../detect/definitions/alerts/duties.ts'
 import { formatSyslogUrl } from '../settings/notifier/syslog-server.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'
 import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
 import type { NotifierSettings } from './config/parse.ts'
+import { formatRule } from './definitions/notifications.ts'
+import { findWindow } from './definitions/silence.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status-file.ts'
 

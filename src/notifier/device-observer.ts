@@ -1,6 +1,6 @@
-import { LOGIN_KEY, POLLERS_KEY } from '../contracts/events/device-events.ts'
-import type { ClusterView } from '../contracts/protocol/local-api.ts'
-import type { AgentRecord } from '../contracts/queries/store-reader.ts'
+import type { ClusterView } from '../base/protocol/local-api.ts'
+import { LOGIN_KEY, POLLERS_KEY } from '../detect/definitions/events/device-events.ts'
+import type { AgentRecord } from '../query/definitions/store-reader.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
 

@@ -1,6 +1,6 @@
-import { aliveRoute } from '../contracts/queries/routes.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import { errorMessage } from '../platform/log.ts'
+import { aliveRoute } from '../query/definitions/routes.ts'
 
 const RESPONSE_TIMEOUT_MS = 3000
 

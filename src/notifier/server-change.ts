@@ -1,7 +1,7 @@
-import type { ServerListRow } from '../contracts/events/server-list-events.ts'
-import { parseMasterChangeCause } from '../contracts/messages/failover-causes.ts'
-import type { ServerStatus } from '../contracts/messages/server-status.ts'
-import type { ClusterView } from '../contracts/protocol/local-api.ts'
+import { parseMasterChangeCause } from '../base/messages/failover-causes.ts'
+import type { ServerStatus } from '../base/messages/server-status.ts'
+import type { ClusterView } from '../base/protocol/local-api.ts'
+import type { ServerListRow } from '../detect/definitions/events/server-list-events.ts'
 
 type StatusCode = ServerStatus['code']
 type ObservedRow = Readonly<Record<string, unknown>>

@@ -1,30 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { ZodType } from 'zod'
-import { formatRule } from '../contracts/events/notifications.ts'
-import { selectRuleHosts } from '../contracts/events/rule-hosts.ts'
-import {
-  findWindow,
-  hasSilenceEnded,
-  isSilenceActive,
-  listSilenceEntries,
-  type Silence,
-  type SilenceJson,
-  toSilence,
-  toSilenceJson,
-} from '../contracts/events/silence.ts'
-import {
-  type CommandResult,
-  commandResults,
-  formatCommandResults,
-} from '../contracts/messages/command-results.ts'
-import { addSilenceRoute, endSilenceRoute, silenceByTokenRoute } from '../contracts/notifier/routes.ts'
-import {
-  nodeSilenceSchema,
-  ruleSilenceSchema,
-  type SilenceRequest,
-  unsilenceSchema,
-} from '../contracts/protocol/silences.ts'
+import { type CommandResult, commandResults, formatCommandResults } from '../base/messages/command-results.ts'
 import { serveRoute } from '../http/serve-route.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
@@ -42,6 +19,25 @@ import {
   resolveWindow,
   selectSilencesToEnd,
 } from './config/silence-requests.ts'
+import { formatRule } from './definitions/notifications.ts'
+import { addSilenceRoute, endSilenceRoute, silenceByTokenRoute } from './definitions/routes.ts'
+import { selectRuleHosts } from './definitions/rule-hosts.ts'
+import {
+  findWindow,
+  hasSilenceEnded,
+  isSilenceActive,
+  listSilenceEntries,
+  type Silence,
+  type SilenceJson,
+  toSilence,
+  toSilenceJson,
+} from './definitions/silence.ts'
+import {
+  nodeSilenceSchema,
+  ruleSilenceSchema,
+  type SilenceRequest,
+  unsilenceSchema,
+} from './definitions/silence-requests.ts'
 
 export interface SilenceApiDeps extends NotifierApiDeps {
   resolvePerson(request: IncomingMessage): string

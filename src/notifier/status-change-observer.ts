@@ -1,27 +1,23 @@
-import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../contracts/alerts/unreadable-hold.ts'
+import { isMissingTool } from '../agent/definitions/missing-tools.ts'
+import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../base/messages/quota-reasons.ts'
+import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../base/messages/server-status.ts'
+import type { ClusterView } from '../base/protocol/local-api.ts'
+import { isRecent } from '../base/protocol/recency.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
-} from '../contracts/cluster/cluster-view-schema.ts'
-import type { ServerHost } from '../contracts/cluster/server-host.ts'
-import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../contracts/devices/poll-status.ts'
-import { SERVER_LIST_KEY, type ServerListRow } from '../contracts/events/server-list-events.ts'
+} from '../cluster/definitions/cluster-view-schema.ts'
+import type { ServerHost } from '../cluster/definitions/server-host.ts'
+import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../detect/definitions/alerts/unreadable-hold.ts'
+import { SERVER_LIST_KEY, type ServerListRow } from '../detect/definitions/events/server-list-events.ts'
 import {
   LIMIT_REACHED_KEY,
   LOST_CHANGES_KEY,
   UNREADABLE_TABLE_KEY_PREFIX,
-} from '../contracts/events/system-events.ts'
-import {
-  QUOTA_VIOLATION_TTL_MS,
-  type QuotaViolation,
-  quotaReasons,
-} from '../contracts/messages/quota-reasons.ts'
-import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../contracts/messages/server-status.ts'
-import { OUTAGE_SERIES } from '../contracts/outages/outage.ts'
-import type { ClusterView } from '../contracts/protocol/local-api.ts'
-import { isMissingTool } from '../contracts/protocol/missing-tools.ts'
-import { isRecent } from '../contracts/protocol/recency.ts'
-import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
+} from '../detect/definitions/events/system-events.ts'
+import { OUTAGE_SERIES } from '../detect/definitions/outages/outage.ts'
+import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../poller/definitions/poll-status.ts'
+import type { AgentRecord, StoreHealth } from '../query/definitions/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../settings/enrollment/schema.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'

@@ -1,5 +1,5 @@
-import { draftToEvent } from '../contracts/events/events.ts'
-import { clusterChangeToEvent } from '../contracts/events/system-events.ts'
+import { draftToEvent } from '../detect/definitions/events/events.ts'
+import { clusterChangeToEvent } from '../detect/definitions/events/system-events.ts'
 import type { Event } from './channels/types.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 

@@ -3,8 +3,8 @@ import {
   isWriteOutage,
   type ServerStatus,
   serverStatuses,
-} from '../contracts/messages/server-status.ts'
-import type { ClusterView } from '../contracts/protocol/local-api.ts'
+} from '../base/messages/server-status.ts'
+import type { ClusterView } from '../base/protocol/local-api.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { RedisInfo } from '../store/client/redis-info.ts'
 import { filterResponsiveReplicas } from '../store/client/replication.ts'

@@ -1,10 +1,10 @@
+import { truncatePrintable } from '../text/format/table.ts'
 import {
   MAX_REASON_CHARS,
   POLL_INTERVALS_MS,
   type PollStatus,
   type ReachOutcome,
-} from '../contracts/devices/poll-status.ts'
-import { truncatePrintable } from '../text/format/table.ts'
+} from './definitions/poll-status.ts'
 
 /** After a failure, polls start this far apart until the device answers or counts as unreachable. */
 const RETRY_INTERVAL_MS = 5000

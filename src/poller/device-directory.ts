@@ -1,6 +1,5 @@
 import type { z } from 'zod'
 import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
-import type { DeviceAssignment } from '../contracts/devices/poll-status.ts'
 import { credentialSchema, type Login } from '../settings/devices/credential.ts'
 import { toHeldDevice } from '../settings/devices/device-hold.ts'
 import { describeHold } from '../settings/devices/held-device.ts'
@@ -8,6 +7,7 @@ import { type DeviceEndpoint, deviceSchema } from '../settings/devices/schema.ts
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { readAssignments } from '../store/read/pollers.ts'
 import { parseProfiles, readDeviceAndCredentialTexts } from '../store/settings/devices.ts'
+import type { DeviceAssignment } from './definitions/poll-status.ts'
 
 export interface AssignedDevice {
   readonly name: string

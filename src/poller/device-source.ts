@@ -8,12 +8,12 @@ import {
   type PollResult,
   type PollScope,
 } from '../collect/driver.ts'
-import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from '../contracts/devices/poll-status.ts'
-import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
 import type { Row } from '../tables/core/table.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
+import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from './definitions/poll-status.ts'
 import { DeviceContact } from './device-contact.ts'
 import { DeviceTables, type TableSink } from './device-tables.ts'
 import { PollTimer } from './poll-timer.ts'

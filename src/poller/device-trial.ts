@@ -1,18 +1,18 @@
 import { LoginRefusedError, type PollResult } from '../collect/driver.ts'
 import { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { testProfiles } from '../collect/snmp/profiles/report.ts'
-import { MAX_REASON_CHARS } from '../contracts/devices/poll-status.ts'
-import {
-  type DeviceTestRequest,
-  type DeviceTestResult,
-  type ProfileReport,
-  TEST_DEVICE_TIMEOUT_MS,
-} from '../contracts/devices/poller-api.ts'
 import { errorMessage } from '../platform/log.ts'
 import { isSnmpLogin } from '../settings/devices/credential.ts'
 import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { runBoundedPoll } from './bounded-poll.ts'
+import { MAX_REASON_CHARS } from './definitions/poll-status.ts'
+import {
+  type DeviceTestRequest,
+  type DeviceTestResult,
+  type ProfileReport,
+  TEST_DEVICE_TIMEOUT_MS,
+} from './definitions/poller-api.ts'
 import type { SessionOpener } from './drivers.ts'
 import { SnmpClient } from './snmp/client.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { isReplicaStale } from '../contracts/protocol/heartbeat-timing.ts'
+import { isReplicaStale } from '../base/protocol/heartbeat-timing.ts'
 import type { Logger } from '../platform/log.ts'
 import type { LocalRedisConnection } from '../store/client/local-connection.ts'
 import { readDeviceReach, readPollers } from '../store/read/pollers.ts'

@@ -1,10 +1,10 @@
 import type { Server } from 'node:http'
-import { deviceTestRequestSchema } from '../contracts/devices/poller-api.ts'
-import { pollerProfileRoute, pollerRecordRoute } from '../contracts/poller/routes.ts'
-import { parseJsonWithSchema } from '../contracts/schemas.ts'
+import { parseJsonWithSchema } from '../base/messages/schemas.ts'
 import { createJsonRpcServer } from '../http/json-rpc-server.ts'
 import type { Logger } from '../platform/log.ts'
 import { recordDevice } from './commands/record-device.ts'
+import { deviceTestRequestSchema } from './definitions/poller-api.ts'
+import { pollerProfileRoute, pollerRecordRoute } from './definitions/routes.ts'
 import { testDevice, testProfilesOnDevice } from './device-trial.ts'
 import type { DeviceDrivers } from './drivers.ts'
 

@@ -1,11 +1,11 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { TRAP_PORT } from '../contracts/devices/poll-status.ts'
 import { ChangeSignal } from '../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import { isSnmpLogin, type SnmpLogin } from '../settings/devices/credential.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
+import { TRAP_PORT } from './definitions/poll-status.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import { TrapReceiver } from './snmp/trap-receiver.ts'
 

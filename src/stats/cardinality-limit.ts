@@ -1,6 +1,6 @@
-import type { StatsStreamEntry } from '../contracts/protocol/samples.ts'
 import type { Logger } from '../platform/log.ts'
 import { toPrintable } from '../text/format/table.ts'
+import type { StatsStreamEntry } from './definitions/samples.ts'
 
 /** A large switch has a few hundred physical interfaces. */
 export const MAX_INTERFACES_PER_HOST = 2000

@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
-import { parseEntryTime } from '../contracts/protocol/entry-id.ts'
-import { relayStatsRoute } from '../contracts/relay/routes.ts'
+import { ApiError, apiErrors } from '../base/messages/errors.ts'
+import { parseEntryTime } from '../base/protocol/entry-id.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import { fetchPeerAddresses } from '../http/client/peer-addresses.ts'
+import { relayStatsRoute } from '../query/definitions/relay-routes.ts'
 import type { StatsPeers, StoredSampleCounts } from './backfill.ts'
 import type { SampleTimeRange } from './sample-archive.ts'
 import type { StatsStore } from './store.ts'
@@ -17,7 +17,7 @@ const MAX_RANGE_MS = 24 * 3600 * 1000
 /** The response limit. It matches that of cts-auth, which relays the samples. */
 const MAX_RESPONSE_BYTES = 128_000_000
 
-/** cts-auth has already enforced the size limits on the peer's response (contracts/protocol/peer.ts). */
+/** cts-auth has already enforced the size limits on the peer's response (cluster/definitions/peer.ts). */
 const responseSchemas = {
   holding: z.object({
     counts: z.array(z.tuple([z.int(), z.int()])),

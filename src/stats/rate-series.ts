@@ -1,11 +1,11 @@
-import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../base/messages/errors.ts'
 import {
   type CounterSample,
   type CounterValues,
   computeCounterIncrease,
   mapCounters,
-} from '../contracts/protocol/counter-increases.ts'
-import { SAMPLE_INTERVALS_MS } from '../contracts/protocol/samples.ts'
+} from './definitions/counter-increases.ts'
+import { SAMPLE_INTERVALS_MS } from './definitions/samples.ts'
 import type { SampleTimeRange } from './sample-archive.ts'
 
 /** Samples further apart have a gap between them. Its traffic is known only in total, so it has no rate. */

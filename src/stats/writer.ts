@@ -1,4 +1,4 @@
-import { isEntryBefore, parseEntryTime } from '../contracts/protocol/entry-id.ts'
+import { isEntryBefore, parseEntryTime } from '../base/protocol/entry-id.ts'
 import type { Logger } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import type { StatsStreamReader } from './redis-stream-reader.ts'

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { parseJsonWithSchema } from '../contracts/schemas.ts'
+import { parseJsonWithSchema } from '../base/messages/schemas.ts'
 import { listDirectory, openUntrustedFile } from '../platform/files.ts'
 import { requireSupportedVersion } from '../platform/storage-format.ts'
 

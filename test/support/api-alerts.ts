@@ -1,4 +1,8 @@
-import type { AlertsResponse, ApiAlert, ApiCondition } from '../../src/contracts/alerts/api-alerts.ts'
+import type {
+  AlertsResponse,
+  ApiAlert,
+  ApiCondition,
+} from '../../src/detect/definitions/alerts/api-alerts.ts'
 
 /* Builders for the response of /api/v1/alerts, as the console reads it. */
 

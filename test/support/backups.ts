@@ -6,14 +6,14 @@ import type { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../lab/verify/read-log.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
-import { readSecrets } from '../../src/config/secrets.ts'
 import {
   type Batch,
   batchLineEncoders,
   parseBatchPayload,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../src/contracts/protocol/batch.ts'
+} from '../../src/base/protocol/batch.ts'
+import { readSecrets } from '../../src/config/secrets.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'

@@ -1,5 +1,5 @@
-import type { AlertingStatus, StoredAlert } from '../../src/contracts/alerts/alert.ts'
-import { HARDWARE_COUNTERS } from '../../src/contracts/protocol/samples.ts'
+import type { AlertingStatus, StoredAlert } from '../../src/detect/definitions/alerts/alert.ts'
+import { HARDWARE_COUNTERS } from '../../src/stats/definitions/samples.ts'
 import type { StoreHandle } from '../../src/store/client/local-connection.ts'
 import { formatRowKey, type Row } from '../../src/tables/core/table.ts'
 import { findTable } from '../../src/tables/index.ts'

@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
-import type { AgentStatusFile } from '../../src/contracts/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../src/base/protocol/local-api.ts'
 import { readFileIfExists } from '../../src/platform/files.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { findTable } from '../../src/tables/index.ts'

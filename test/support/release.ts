@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSIONS } from '../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../src/base/protocol/version.ts'
 
 /** Newest first. `readAccess` is that of a new cluster. */
 const ALL_RELEASES = [

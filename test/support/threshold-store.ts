@@ -2,19 +2,13 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fastify } from 'fastify'
+import { errorToProblem } from '../../src/base/messages/error-http.ts'
+import { formatWarnings } from '../../src/base/messages/query-warnings.ts'
+import { batchLineEncoders } from '../../src/base/protocol/batch.ts'
+import { type QueryRequest, WARNING_HEADER } from '../../src/base/protocol/local-api.ts'
+import { PROTOCOL_VERSION } from '../../src/base/protocol/version.ts'
 import { runCommandLine } from '../../src/cli/main.ts'
 import { writeServiceSecrets } from '../../src/config/secrets.ts'
-import { errorToProblem } from '../../src/contracts/messages/error-http.ts'
-import { formatWarnings } from '../../src/contracts/messages/query-warnings.ts'
-import { batchLineEncoders } from '../../src/contracts/protocol/batch.ts'
-import { type QueryRequest, WARNING_HEADER } from '../../src/contracts/protocol/local-api.ts'
-import {
-  type DocumentKind,
-  encodeSampleDocument,
-  type SampleData,
-} from '../../src/contracts/protocol/samples.ts'
-import { SETTING_WRITE_RPCS } from '../../src/contracts/protocol/setting-writes.ts'
-import { PROTOCOL_VERSION } from '../../src/contracts/protocol/version.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { QueryExecutor } from '../../src/query/service/executor.ts'
 import { registerDeviceRoutes } from '../../src/settings/devices/server/handlers.ts'
@@ -22,8 +16,14 @@ import {
   registerNamedSettingRoutes,
   type SettingsDeps,
 } from '../../src/settings/framework/server/named-settings.ts'
+import { SETTING_WRITE_RPCS } from '../../src/settings/framework/setting-writes.ts'
 import { registerLabelRoutes } from '../../src/settings/labels/server/handlers.ts'
 import { registerThresholdRoutes } from '../../src/settings/thresholds/server/handlers.ts'
+import {
+  type DocumentKind,
+  encodeSampleDocument,
+  type SampleData,
+} from '../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
 import { startStore } from './redis.ts'

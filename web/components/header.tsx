@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks'
-import { countAlerts } from '../../src/contracts/alerts/api-alerts.ts'
-import { consoleSessionRoute } from '../../src/contracts/console/routes.ts'
+import { consoleSessionRoute } from '../../src/console/definitions/routes.ts'
+import { countAlerts } from '../../src/detect/definitions/alerts/api-alerts.ts'
 import { fetchConsoleJson, useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'

@@ -1,9 +1,4 @@
 import { useEffect, useState } from 'preact/hooks'
-import {
-  consoleActionRoute,
-  consoleCommandRoute,
-  consoleCompletionRoute,
-} from '../../src/contracts/console/routes.ts'
 import type {
   AdminActionEvent,
   AdminActionRequest,
@@ -12,7 +7,12 @@ import type {
   CommandOutputChunk,
   ConsoleCommandRequest,
   ConsoleCompletion,
-} from '../../src/contracts/protocol/console-api.ts'
+} from '../../src/console/definitions/console-api.ts'
+import {
+  consoleActionRoute,
+  consoleCommandRoute,
+  consoleCompletionRoute,
+} from '../../src/console/definitions/routes.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
 const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'

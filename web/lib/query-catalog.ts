@@ -1,4 +1,4 @@
-import { openApiRoute } from '../../src/contracts/queries/routes.ts'
+import { openApiRoute } from '../../src/query/definitions/routes.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type FetchError, useFetch } from './api.ts'
 import { resolveSelectedTime, type UrlParams } from './router.ts'

@@ -1,4 +1,4 @@
-import { CONSOLE_PORT } from '../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import { SITE_FAILURES, type SiteStatus } from '../../src/settings/sites/failure.ts'
 import { formatEndpoint } from '../../src/text/net/endpoint.ts'
 import type { ApiResponse } from './api-rows.ts'

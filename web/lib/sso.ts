@@ -1,5 +1,9 @@
-import { consoleSsoFinishRoute, consoleSsoStartRoute } from '../../src/contracts/console/routes.ts'
-import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/contracts/protocol/console-api.ts'
+import type {
+  ConsoleSession,
+  SsoSession,
+  SsoStartRequest,
+} from '../../src/console/definitions/console-api.ts'
+import { consoleSsoFinishRoute, consoleSsoStartRoute } from '../../src/console/definitions/routes.ts'
 import { fetchConsoleJson } from './api.ts'
 
 /** Keeps the page of this tab through a login that fails. */

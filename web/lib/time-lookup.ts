@@ -1,6 +1,6 @@
 /** Asks the server about times: only it knows the snapshots, and where its history starts. */
 
-import { toRestPath } from '../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../src/query/definitions/routes.ts'
 import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from './api.ts'
 import { type ApiResponse, getResponseTime } from './api-rows.ts'

@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { consoleLoginMethodsRoute, consoleSessionRoute } from '../../src/contracts/console/routes.ts'
 import type {
   ConsoleLoginMethods,
   ConsoleSession,
   LoginDialog,
-} from '../../src/contracts/protocol/console-api.ts'
+} from '../../src/console/definitions/console-api.ts'
+import { consoleLoginMethodsRoute, consoleSessionRoute } from '../../src/console/definitions/routes.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { HelpLink } from '../components/help-link.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { EXIT_STATUS } from '../../src/contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { colorize } from '../../src/text/format/color.ts'
 import { wrapText } from '../../src/text/format/wrap.ts'
 import { WarningBanner } from '../components/common.tsx'

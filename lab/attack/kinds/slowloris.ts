@@ -1,5 +1,5 @@
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/contracts/protocol/local-api.ts'
-import { PEER_PORT } from '../../../src/contracts/protocol/peer.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-api.ts'
+import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** Above the connection limit of each port. */

@@ -3,14 +3,14 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { readSecrets } from '../../../src/config/secrets.ts'
 import {
   type ChangeLogEntry,
   isRowChange,
   parseBatchPayload,
   parseLogEntry,
-} from '../../../src/contracts/protocol/batch.ts'
-import { parseEntryTime } from '../../../src/contracts/protocol/entry-id.ts'
+} from '../../../src/base/protocol/batch.ts'
+import { parseEntryTime } from '../../../src/base/protocol/entry-id.ts'
+import { readSecrets } from '../../../src/config/secrets.ts'
 import { PACKAGE_ROOT } from '../../../src/platform/install-location.ts'
 import { errorMessage } from '../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'

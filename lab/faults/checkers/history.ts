@@ -1,5 +1,5 @@
-import { parseBatchLine } from '../../../src/contracts/protocol/batch.ts'
-import { isEntryBefore } from '../../../src/contracts/protocol/entry-id.ts'
+import { parseBatchLine } from '../../../src/base/protocol/batch.ts'
+import { isEntryBefore } from '../../../src/base/protocol/entry-id.ts'
 import { forEachTransition, type HistoryRange } from '../../../src/history/read/change-scan.ts'
 import { readStateAt } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'

@@ -7,8 +7,8 @@ import { linuxInventoryTables } from '../../../src/collect/linux/host/inventory.
 import { linuxNtpTable } from '../../../src/collect/linux/host/ntp.ts'
 import { linuxSensorsTable } from '../../../src/collect/linux/host/sensors.ts'
 import { linuxTables } from '../../../src/collect/linux/index.ts'
-import type { CollectionFailure } from '../../../src/contracts/queries/store-reader.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
+import type { CollectionFailure } from '../../../src/query/definitions/store-reader.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { getTableTitle } from '../../../src/tables/index.ts'
 

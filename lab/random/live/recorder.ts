@@ -1,5 +1,5 @@
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
-import { splitPayloadLines } from '../../../src/contracts/protocol/batch.ts'
+import { splitPayloadLines } from '../../../src/base/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import type { AgentReport, Change, ChangeEffect, NetworkState, Probe, Trial } from '../recording.ts'
 import { classifyChange } from '../score/packets.ts'

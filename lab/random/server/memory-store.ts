@@ -2,18 +2,24 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
-  BASELINE_REVISION_KEY,
-  BASELINE_SERIES,
-  type BaselineEdit,
-  type BaselineRows,
-} from '../../../src/contracts/protocol/baseline.ts'
-import {
   batchLineEncoders,
   type ChangeLogEntry,
   parseBatchLine,
   type StoredRowText,
-} from '../../../src/contracts/protocol/batch.ts'
-import { PROTOCOL_VERSION } from '../../../src/contracts/protocol/version.ts'
+} from '../../../src/base/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
+import {
+  BASELINE_REVISION_KEY,
+  BASELINE_SERIES,
+  type BaselineEdit,
+  type BaselineRows,
+} from '../../../src/detect/definitions/baseline.ts'
+import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
+import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
+import { pruneBefore } from '../../../src/history/maintenance/time-retention.ts'
+import { encodeChunk } from '../../../src/history/storage/chunk.ts'
+import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -22,13 +28,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/contracts/queries/store-reader.ts'
-import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
-import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
-import { pruneBefore } from '../../../src/history/maintenance/time-retention.ts'
-import { encodeChunk } from '../../../src/history/storage/chunk.ts'
-import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
-import { HistoryDb } from '../../../src/history/storage/history-db.ts'
+} from '../../../src/query/definitions/store-reader.ts'
 import { toRowPages } from '../../../src/store/read/row-pages.ts'
 import type { StoredRow } from '../../../src/tables/core/table.ts'
 import { VERSION } from '../../../src/version.ts'

@@ -1,19 +1,14 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import type { QueryRequest } from '../../../src/base/protocol/local-api.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import type { CliCommand } from '../../../src/cli/core/command.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
-import type { PlannedChange } from '../../../src/contracts/change-gate/change.ts'
-import { ANY_TABLE } from '../../../src/contracts/change-gate/patterns.ts'
-import { DEFAULT_SETTLE_MS } from '../../../src/contracts/change-gate/report.ts'
-import type { EvaluationRequest } from '../../../src/contracts/change-gate/requests.ts'
-import type { QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
-import {
-  CONTINUOUS_CHECKS_QUERY,
-  EVALUATE_CHANGE_QUERY,
-  hasLiveModel,
-} from '../../../src/contracts/queries/specs.ts'
 import { CheckSource } from '../../../src/detect/alerts/checks/check-source.ts'
 import { AlertEngine } from '../../../src/detect/alerts/engine.ts'
+import type { PlannedChange } from '../../../src/detect/definitions/change-gate/change.ts'
+import { ANY_TABLE } from '../../../src/detect/definitions/change-gate/patterns.ts'
+import { DEFAULT_SETTLE_MS } from '../../../src/detect/definitions/change-gate/report.ts'
+import type { EvaluationRequest } from '../../../src/detect/definitions/change-gate/requests.ts'
 import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/detect/monitor/monitor.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
@@ -22,6 +17,11 @@ import { executeContinuousQuery } from '../../../src/query/checks/continuous-que
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import {
+  CONTINUOUS_CHECKS_QUERY,
+  EVALUATE_CHANGE_QUERY,
+  hasLiveModel,
+} from '../../../src/query/definitions/specs.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import type { IntentRule } from '../../../src/settings/intent/schema.ts'
 import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'

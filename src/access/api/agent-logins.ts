@@ -1,4 +1,7 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
@@ -6,17 +9,10 @@ import {
   writeSettingOnMaster,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import {
-  agentLoginRoute,
-  type LoginEdit,
-  type LoginEditResult,
-} from '../../contracts/protocol/agent-login.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import { revokeAgentRoute } from '../../settings/enrollment/routes.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
+import { agentLoginRoute, type LoginEdit, type LoginEditResult } from '../definitions/agent-login.ts'
 
 /** Asks the local Redis for the master instead of polling the cluster, because anyone can cause this call. */
 export async function editLogins(

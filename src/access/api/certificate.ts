@@ -1,21 +1,17 @@
 import { dirname } from 'node:path'
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { replyWithCommandResults } from '../../cluster/api/core/forward-to-master.ts'
+import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
 import { type CertificateDetails, InvalidCertificateError } from '../../cluster/pki/certificate-validation.ts'
 import type { HttpsCertificateManager } from '../../cluster/pki/https-certificate-manager.ts'
-import {
-  addCertificateRoute,
-  deleteCertificateRoute,
-  showCertificateRoute,
-} from '../../contracts/access/routes.ts'
-import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../text/format/json.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { addCertificateRoute, deleteCertificateRoute, showCertificateRoute } from '../definitions/routes.ts'
 
 const MAX_RESULT_NAMES = 20
 

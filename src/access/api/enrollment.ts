@@ -1,4 +1,10 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../base/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
+import type { RouteInput } from '../../base/protocol/route.ts'
 import { readDeviceNames, truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
@@ -11,15 +17,9 @@ import {
   writeSettingOnMaster,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { emitFinalSteps } from '../../cluster/api/core/progress.ts'
-import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../contracts/messages/progress.ts'
-import { EXIT_NEEDS_CONFIRMATION } from '../../contracts/protocol/local-api.ts'
-import { MAX_HOSTS_PER_REQUEST } from '../../contracts/protocol/peer.ts'
-import type { RouteInput } from '../../contracts/protocol/route.ts'
+import { MAX_HOSTS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
 import { serveRoute } from '../../http/serve-route.ts'
+import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS } from '../../settings/enrollment/modes.ts'
 import {
   type acceptAgentRoute,

@@ -1,4 +1,11 @@
 import type { FastifyInstance } from 'fastify'
+import {
+  formatSecurityReport,
+  type SecurityFinding,
+  securityFindings,
+  toSecurityFindingJson,
+} from '../../base/messages/security-findings.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
@@ -8,16 +15,8 @@ import {
 } from '../../cluster/api/core/forward-to-master.ts'
 import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { evaluateClusterKey } from '../../cluster/control/decide/key-rotation.ts'
-import { showSecurityRoute } from '../../contracts/access/routes.ts'
-import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import {
-  formatSecurityReport,
-  type SecurityFinding,
-  securityFindings,
-  toSecurityFindingJson,
-} from '../../contracts/messages/security-findings.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
+import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
@@ -30,6 +29,7 @@ import { type HostIdentity, readHostIdentities } from '../../store/read/host-ide
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { showSecurityRoute } from '../definitions/routes.ts'
 import { readAccessSettings } from './access-settings.ts'
 
 const { create } = securityFindings

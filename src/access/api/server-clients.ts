@@ -1,16 +1,16 @@
 import type { ClusterPollResult } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { errorMessage } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { anonymousReadersRoute } from '../../query/definitions/routes.ts'
+import { listClearTextClients } from '../../settings/clear-text/section.ts'
+import { listMembers, listServersWithoutReadAccess } from '../../settings/read-access/section.ts'
 import {
   anonymousReadersSchema,
   MAX_CLEAR_TEXT_CLIENTS,
   type ServerClients,
-} from '../../contracts/protocol/read-access.ts'
-import { anonymousReadersRoute } from '../../contracts/queries/routes.ts'
-import { callRoute } from '../../http/client/call-route.ts'
-import { errorMessage } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { listClearTextClients } from '../../settings/clear-text/section.ts'
-import { listMembers, listServersWithoutReadAccess } from '../../settings/read-access/section.ts'
+} from '../definitions/read-access.ts'
 
 type LocalClientsDeps = Pick<AdminCommandDeps, 'self' | 'local' | 'controller'> & {
   readonly paths: InstallPaths

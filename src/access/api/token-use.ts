@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { reportTokenUseRoute } from '../../contracts/access/service-routes.ts'
-import { TokenUseAggregator } from '../../contracts/events/token-use-aggregator.ts'
-import type { SettingEdit } from '../../contracts/protocol/setting-writes.ts'
-import type { TokenUse } from '../../contracts/protocol/token-use.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
+import type { SettingEdit } from '../../settings/framework/setting-writes.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
+import { reportTokenUseRoute } from '../definitions/service-routes.ts'
+import type { TokenUse } from '../definitions/token-use.ts'
+import { TokenUseAggregator } from '../definitions/token-use-aggregator.ts'
 
 /** A client that polls all day adds 24 entries to the audit log. */
 const AUDIT_INTERVAL_MS = 3_600_000

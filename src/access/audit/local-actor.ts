@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { attempt } from '../../attempt.ts'
-import type { AuditActor } from '../../contracts/events/audit.ts'
 import { readUserName } from '../../platform/accounts.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { AuditActor } from '../definitions/audit-events.ts'
 
 /** The kernel's login UID of a process that does not descend from a login. */
 const UNSET_LOGIN_UID = '4294967295'

@@ -1,6 +1,6 @@
-import type { AuditArguments } from '../../contracts/events/audit.ts'
 import { parseJumpHost } from '../../text/net/jump-host.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
+import type { AuditArguments } from '../definitions/audit-events.ts'
 
 const HIDDEN = '(hidden)'
 const MAX_DEPTH = 3

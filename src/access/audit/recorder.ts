@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { AuditArguments, AuditEntry, AuditEvent } from '../../contracts/events/audit.ts'
-import { MAX_AUDIT_BATCH_ENTRIES, type SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
 import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { MAX_AUDIT_BATCH_ENTRIES, type SpooledAuditEntry } from '../definitions/audit.ts'
+import type { AuditArguments, AuditEntry, AuditEvent } from '../definitions/audit-events.ts'
 import { DenialAggregator } from './denial-aggregator.ts'
 import { AuditSpool } from './spool.ts'
 

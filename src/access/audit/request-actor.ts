@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import type { AuditActor } from '../../contracts/events/audit.ts'
+import type { AuditActor } from '../definitions/audit-events.ts'
 
 const actors = new WeakMap<FastifyRequest, AuditActor>()
 

@@ -1,13 +1,13 @@
 import { PassThrough, Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { HTTP_RETRY_STATUS } from '../../contracts/messages/problem.ts'
-import type { ProgressStep } from '../../contracts/messages/progress.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { HTTP_RETRY_STATUS } from '../../base/messages/problem.ts'
+import type { ProgressStep } from '../../base/messages/progress.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
-} from '../../contracts/protocol/local-api.ts'
+} from '../../base/protocol/local-api.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandOutcome } from './recorder.ts'
 

@@ -1,9 +1,9 @@
-import { AUDIT_CATEGORIES, type AuditCategory } from '../../contracts/events/audit.ts'
-import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAuditPage, readLimitsWithAuditDays } from '../../store/read/audit-log.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
+import { AUDIT_CATEGORIES, type AuditCategory } from '../definitions/audit-events.ts'
 
 const DAY_MS = 86_400_000
 const LEADING_PAGE_ENTRIES = 100

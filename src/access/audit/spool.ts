@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../../contracts/events/audit.ts'
-import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../../contracts/protocol/audit.ts'
-import { parseJsonWithSchema } from '../../contracts/schemas.ts'
+import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
 import { quarantineFile, readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
+import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../definitions/audit.ts'
+import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../definitions/audit-events.ts'
 
 /** The file is rewritten for each entry, so it has to stay small. */
 const MAX_SPOOLED_ENTRIES: Readonly<Record<AuditCategory, number>> = {

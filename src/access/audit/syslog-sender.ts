@@ -3,16 +3,16 @@ import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { checkServerIdentity, connect as connectTls } from 'node:tls'
+import { frameSyslogMessage, UdpSyslogChannel } from '../../notifier/channels/syslog.ts'
+import { encodeSyslogMessage } from '../../notifier/channels/syslog-format.ts'
+import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import {
   type AuditEntry,
   formatAuditAction,
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../../contracts/events/audit.ts'
-import { frameSyslogMessage, UdpSyslogChannel } from '../../notifier/channels/syslog.ts'
-import { encodeSyslogMessage } from '../../notifier/channels/syslog-format.ts'
-import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
+} from '../definitions/audit-events.ts'
 
 const TIMEOUT_MS = 10_000
 const MIN_LINGER_MS = 200

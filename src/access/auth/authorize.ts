@@ -1,8 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { AuditActor } from '../../contracts/events/audit.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 import { findDeclaration } from '../../http/serve-route.ts'
 import { OPERATOR_GROUP } from '../../platform/accounts.ts'
 import type { Logger } from '../../platform/log.ts'
@@ -11,6 +10,7 @@ import { maskArguments } from '../audit/mask-arguments.ts'
 import type { AuditRecorder, CommandOutcome } from '../audit/recorder.ts'
 import { noteAuditActor } from '../audit/request-actor.ts'
 import { observeResponse } from '../audit/response-outcome.ts'
+import type { AuditActor } from '../definitions/audit-events.ts'
 import type { CallerResolver } from './caller-resolver.ts'
 
 /**

@@ -1,5 +1,8 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
+import { ChildChannel } from '../../platform/channel/child-channel.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import type {
   AccountCheck,
   AccountCheckResponse,
@@ -7,11 +10,8 @@ import type {
   AccountStatus,
   PamLoginStep,
   PamRequest,
-} from '../../contracts/protocol/pam-helper.ts'
-import type { UserRole } from '../../contracts/protocol/roles.ts'
-import { ChildChannel } from '../../platform/channel/child-channel.ts'
-import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+} from '../definitions/pam-helper.ts'
+import type { UserRole } from '../definitions/roles.ts'
 
 /** A directory service may be slow, but the user has given up by this time. */
 const PAM_TIMEOUT_MS = 20_000

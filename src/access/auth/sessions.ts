@@ -1,8 +1,8 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../contracts/cluster/server-report.ts'
-import { SESSION_END_MESSAGES, type SessionEndReason } from '../../contracts/protocol/console-api.ts'
-import type { UserRole } from '../../contracts/protocol/roles.ts'
+import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../cluster/definitions/server-report.ts'
+import { SESSION_END_MESSAGES, type SessionEndReason } from '../../console/definitions/console-api.ts'
 import { toSettledTime } from '../../platform/clock.ts'
+import type { UserRole } from '../definitions/roles.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000

@@ -7,12 +7,12 @@ import {
 } from '../../cluster/redis/acl.ts'
 import { readDefaultUser } from '../../cluster/redis/default-user.ts'
 import type { ClusterSecrets } from '../../config/secrets.ts'
-import { AGENT_USER_PREFIX } from '../../contracts/protocol/agent-login.ts'
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import { POLLER_USER } from '../../store/client/constants.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLoginRevision, readLogins, readStoreAccess } from '../../store/settings/logins.ts'
+import { AGENT_USER_PREFIX } from '../definitions/agent-login.ts'
 
 const RETRY_INTERVAL_MS = 500
 /** Redis needs 0.2 ms to create and save a user, and serves no client meanwhile. */

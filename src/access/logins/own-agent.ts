@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto'
-import { formatServerHost, parseServerHosts, type ServerHost } from '../../contracts/cluster/server-host.ts'
-import type { AuditEvent } from '../../contracts/events/audit.ts'
-import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
-import { parseNodeIdentity } from '../../contracts/protocol/read-access.ts'
+import { formatServerHost, parseServerHosts, type ServerHost } from '../../cluster/definitions/server-host.ts'
 import { readIfRegularFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { REVOKED_OWNER } from '../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
+import type { LoginEdit, LoginEditResult } from '../definitions/agent-login.ts'
+import type { AuditEvent } from '../definitions/audit-events.ts'
+import { parseNodeIdentity } from '../definitions/read-access.ts'
 
 export interface OwnAgentDeps {
   readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken' | 'agentStatus' | 'nodeIdentity'>

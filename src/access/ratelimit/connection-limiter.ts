@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
-import type { AdminConnections } from '../../cluster/redis/admin-connections.ts'
-import { MAX_REDIS_CONNECTIONS } from '../../cluster/redis/config.ts'
-import { type ExcessClients, groupBySubnet, selectExcessClients } from '../../cluster/redis/excess-clients.ts'
-import { killTopClientSockets } from '../../cluster/redis/ports-and-sockets.ts'
 import {
   type ConnectionStats,
   REDIS_PROCESS_NAMES,
   type RedisProcess,
-} from '../../contracts/cluster/connection-stats.ts'
+} from '../../cluster/definitions/connection-stats.ts'
+import type { AdminConnections } from '../../cluster/redis/admin-connections.ts'
+import { MAX_REDIS_CONNECTIONS } from '../../cluster/redis/config.ts'
+import { type ExcessClients, groupBySubnet, selectExcessClients } from '../../cluster/redis/excess-clients.ts'
+import { killTopClientSockets } from '../../cluster/redis/ports-and-sockets.ts'
 import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import type { Logger } from '../../platform/log.ts'
 import { isAnonymousOrAgent, listClients, type RedisClientInfo } from '../../store/client/client-list.ts'

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { formatConnectionName, parseConnectionName } from '../../contracts/protocol/connection-name.ts'
+import { formatConnectionName, parseConnectionName } from '../../base/protocol/connection-name.ts'
 import { isAnonymousOrAgent, listClients } from '../../store/client/client-list.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 

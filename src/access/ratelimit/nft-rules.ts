@@ -1,8 +1,8 @@
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
+import type { RedisProcess } from '../../cluster/definitions/connection-stats.ts'
+import { PEER_PORT } from '../../cluster/definitions/peer.ts'
 import { listServicePorts } from '../../cluster/redis/ports-and-sockets.ts'
-import type { RedisProcess } from '../../contracts/cluster/connection-stats.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../contracts/protocol/console-api.ts'
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
-import { PEER_PORT } from '../../contracts/protocol/peer.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../console/definitions/console-api.ts'
 import { CLIENT_SUBNET_FACTOR } from '../../text/net/ip.ts'
 
 /** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */

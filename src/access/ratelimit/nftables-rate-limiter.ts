@@ -4,7 +4,7 @@ import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
   type RedisProcess,
-} from '../../contracts/cluster/connection-stats.ts'
+} from '../../cluster/definitions/connection-stats.ts'
 import { readRedisAccount, readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import {

@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
-import { reportThrottledRoute } from '../../contracts/access/routes.ts'
+import { ipSchema } from '../../base/messages/schemas.ts'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
-} from '../../contracts/cluster/connection-stats.ts'
-import { ipSchema } from '../../contracts/schemas.ts'
+} from '../../cluster/definitions/connection-stats.ts'
 import { serveRoute } from '../../http/serve-route.ts'
+import { reportThrottledRoute } from '../definitions/routes.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000

@@ -1,4 +1,4 @@
-import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
+import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'

@@ -1,6 +1,6 @@
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
-import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import type { Logger } from '../../platform/log.ts'
+import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { RowSink, RowSource, SourceListener } from '../pipeline-interfaces.ts'
 import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'

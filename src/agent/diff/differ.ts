@@ -3,12 +3,12 @@ import {
   batchLineEncoders,
   MAX_BATCH_PAYLOAD_BYTES,
   MAX_ROW_KEY_BYTES,
-} from '../../contracts/protocol/batch.ts'
+} from '../../base/protocol/batch.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 
 /**
- * Turns table snapshots into batch payloads (contracts/protocol/batch.ts). Stores only the JSON text of each
+ * Turns table snapshots into batch payloads (base/protocol/batch.ts). Stores only the JSON text of each
  * key's latest row, about 250 bytes per route.
  *
  * For duplicate keys, the last row wins. A row that is too large for the store, or does not have exactly the

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
-import { findMisplacement } from '../../contracts/cluster/misplacement.ts'
-import { otherServersRoute } from '../../contracts/cluster/routes.ts'
+import { findMisplacement } from '../../cluster/definitions/misplacement.ts'
+import { otherServersRoute } from '../../cluster/definitions/routes.ts'
 import { callRoute } from '../../http/client/call-route.ts'
 import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

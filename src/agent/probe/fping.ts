@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { attempt } from '../../attempt.ts'
-import { FPING_NOT_INSTALLED, FPING_TOO_OLD } from '../../contracts/protocol/missing-tools.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { toVrfDevice } from '../../platform/native/vrf.ts'
+import { FPING_NOT_INSTALLED, FPING_TOO_OLD } from '../definitions/missing-tools.ts'
 import { commandEnvironment, execCommand } from '../sources/exec.ts'
 import type { SizeRequest } from './size-verifier.ts'
 

@@ -1,15 +1,15 @@
+import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
+import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
+import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
 import {
   type AssignedPair,
   assignmentSchema,
   PROBES_OFF,
   splitAssignment,
   toPairKey,
-} from '../../contracts/protocol/probe-assignment.ts'
-import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
-import { parseJsonWithSchema } from '../../contracts/schemas.ts'
-import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
-import type { Row } from '../../tables/core/table.ts'
-import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
+} from '../definitions/probe-assignment.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { FlowProber } from './flow-prober.ts'

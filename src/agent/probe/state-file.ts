@@ -1,13 +1,9 @@
 import { z } from 'zod'
-import {
-  assignedPairsSchema,
-  flowProbeSchema,
-  MAX_FLOW_PROBES,
-} from '../../contracts/protocol/probe-assignment.ts'
-import { parseJsonWithSchema, type SchemaOutput } from '../../contracts/schemas.ts'
+import { parseJsonWithSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { FLOW_PROBE_STATES, PROBE_STATES } from '../../tables/l3/probe.ts'
+import { assignedPairsSchema, flowProbeSchema, MAX_FLOW_PROBES } from '../definitions/probe-assignment.ts'
 import { MAX_GATEWAYS } from './local-network.ts'
 
 const stateSchema = z.object({

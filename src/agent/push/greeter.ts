@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
 import {
   agentLoginRoute,
   loginEditResultSchema,
   MAX_LOGIN_BYTES,
-} from '../../contracts/protocol/agent-login.ts'
-import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
+} from '../../access/definitions/agent-login.ts'
+import { QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
+import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
 import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { readResponseBody, sendRequest } from '../../http/client/request.ts'
 import { errorMessage } from '../../platform/log.ts'

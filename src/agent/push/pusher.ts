@@ -1,9 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Batch } from '../../contracts/protocol/batch.ts'
-import { formatConnectionName } from '../../contracts/protocol/connection-name.ts'
-import { PASSIVE_LOSS_OFF } from '../../contracts/protocol/monitored-addresses.ts'
-import { OPTIONAL_SAMPLE_KINDS } from '../../contracts/protocol/samples.ts'
+import type { Batch } from '../../base/protocol/batch.ts'
+import { formatConnectionName } from '../../base/protocol/connection-name.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
+import { OPTIONAL_SAMPLE_KINDS } from '../../stats/definitions/samples.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -19,6 +18,7 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
+import { PASSIVE_LOSS_OFF } from '../definitions/monitored-addresses.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
 import type {
   DeliveryListener,

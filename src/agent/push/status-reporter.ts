@@ -1,4 +1,4 @@
-import type { AgentStatusFile } from '../../contracts/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../base/protocol/local-api.ts'
 import { replaceStatusFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'

@@ -1,5 +1,5 @@
-import { redisRoleReplySchema } from '../../contracts/protocol/redis-replies.ts'
-import type { AgentReportedInfo } from '../../contracts/queries/store-reader.ts'
+import { redisRoleReplySchema } from '../../base/protocol/redis-replies.ts'
+import type { AgentReportedInfo } from '../../query/definitions/store-reader.ts'
 import type { MasterConnection } from '../../store/ingest/master-discovery.ts'
 
 /**

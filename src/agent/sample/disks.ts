@@ -4,7 +4,7 @@ import {
   type DiskSample,
   MAX_UNWATCHED_MOUNTS,
   type ResourceSample,
-} from '../../contracts/protocol/samples.ts'
+} from '../../stats/definitions/samples.ts'
 import { type Filesystem, listFilesystems, listUnwatchedMounts, parseFstabModes } from './mounts.ts'
 import { readOrEmpty, toPercent } from './readings.ts'
 

@@ -5,7 +5,7 @@ import {
   type HardwareCounter,
   type HardwareSample,
   type SampleData,
-} from '../../contracts/protocol/samples.ts'
+} from '../../stats/definitions/samples.ts'
 import type { ExecCommand } from '../../tables/core/source-definitions.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { batchLineEncoders } from '../../contracts/protocol/batch.ts'
-import type { InterfaceSample } from '../../contracts/protocol/samples.ts'
+import { batchLineEncoders } from '../../base/protocol/batch.ts'
+import type { InterfaceSample } from '../../stats/definitions/samples.ts'
 import { isKnownSpeed } from '../../tables/link/port.ts'
 import { readShortFile } from '../sources/sysctl.ts'
 

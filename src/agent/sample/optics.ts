@@ -1,10 +1,10 @@
-import { isBlankModule } from '../../contracts/protocol/optics-lanes.ts'
+import { isBlankModule } from '../../stats/definitions/optics-lanes.ts'
 import type {
   OpticsQuantity,
   OpticsReading,
   OpticsSample,
   SampleData,
-} from '../../contracts/protocol/samples.ts'
+} from '../../stats/definitions/samples.ts'
 
 /** The labels of `ethtool -m`. They differ between SFP modules and those with several lanes. */
 const QUANTITY_LABELS: readonly (readonly [OpticsQuantity, RegExp])[] = [

@@ -1,4 +1,4 @@
-import { type PacketReading, READINGS_PER_SAMPLE, TICK_MS } from '../../contracts/protocol/packet-counts.ts'
+import { type PacketReading, READINGS_PER_SAMPLE, TICK_MS } from '../../stats/definitions/packet-counts.ts'
 import type { PassiveLossSource, SampleSink } from '../pipeline-interfaces.ts'
 import type { MasterClock } from './master-clock.ts'
 import { PortMeter } from './port-meter.ts'

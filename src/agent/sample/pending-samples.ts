@@ -1,11 +1,11 @@
+import type { Logger } from '../../platform/log.ts'
 import {
   type DocumentKind,
   encodeSampleDocument,
   MAX_DOCUMENT_BYTES,
   type SampleData,
   type SampleDocument,
-} from '../../contracts/protocol/samples.ts'
-import type { Logger } from '../../platform/log.ts'
+} from '../../stats/definitions/samples.ts'
 import type { SampleSink } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 

@@ -1,5 +1,5 @@
-import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
+import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { socketTable } from '../../tables/host/socket.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'

@@ -1,4 +1,4 @@
-import type { Batch } from '../../contracts/protocol/batch.ts'
+import type { Batch } from '../../base/protocol/batch.ts'
 import type { Logger } from '../../platform/log.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { BatchTimestamper } from '../identity/clock-tracking.ts'

@@ -1,4 +1,4 @@
-import type { Batch } from '../../contracts/protocol/batch.ts'
+import type { Batch } from '../../base/protocol/batch.ts'
 
 /** Approximate memory use of a batch apart from its payload. */
 const BATCH_OVERHEAD_BYTES = 100

@@ -10,7 +10,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { crc32 } from 'node:zlib'
-import type { Batch } from '../../contracts/protocol/batch.ts'
+import type { Batch } from '../../base/protocol/batch.ts'
 import { useAndClose } from '../../platform/files.ts'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 import type { LostBatchRange } from './lost-batch-ranges.ts'

@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs'
-import { type Batch, createGapBatch } from '../../contracts/protocol/batch.ts'
+import { type Batch, createGapBatch } from '../../base/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

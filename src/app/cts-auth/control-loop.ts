@@ -1,5 +1,6 @@
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
 import { HairpinRedirect } from '../../access/ratelimit/hairpin-redirect.ts'
+import { controllerReasons } from '../../base/messages/controller-reasons.ts'
 import { pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import { ClusterKeyStore, openKeyFiles } from '../../cluster/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../../cluster/control/act/executor.ts'
@@ -10,6 +11,7 @@ import { listRequiredCopies } from '../../cluster/control/decide/required-copies
 import type { ControlDecisionInput } from '../../cluster/control/decide/types.ts'
 import { createHostEnvironment } from '../../cluster/control/host-environment.ts'
 import type { InfoListener } from '../../cluster/control/observe/local-probe.ts'
+import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { ControlLoopObserver } from '../../cluster/health/loop-observer.ts'
 import { PeerClient } from '../../cluster/peers/client.ts'
 import { ensureRedisCertificate } from '../../cluster/pki/service-certificates.ts'
@@ -26,8 +28,6 @@ import {
   readSecrets,
   repairSecrets,
 } from '../../config/secrets.ts'
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../contracts/messages/controller-reasons.ts'
 import { startLoop } from '../../platform/daemon/daemon.ts'
 import { createSupervisor, type ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { DamagedFileError, quarantineFile } from '../../platform/files.ts'

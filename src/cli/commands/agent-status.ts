@@ -1,4 +1,4 @@
-import type { AgentStatusFile } from '../../contracts/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../base/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'

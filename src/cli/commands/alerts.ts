@@ -1,10 +1,10 @@
-import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
 import {
   acceptAlertRoute,
   acknowledgeAlertRoute,
   unacknowledgeAlertRoute,
-} from '../../contracts/alerts/routes.ts'
-import { addSilenceRoute, endSilenceRoute } from '../../contracts/notifier/routes.ts'
+} from '../../detect/definitions/alerts/routes.ts'
+import { addSilenceRoute, endSilenceRoute } from '../../notifier/definitions/routes.ts'
 import { RULE_HELP } from '../../settings/notifier/commands.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'

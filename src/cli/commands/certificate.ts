@@ -2,7 +2,7 @@ import {
   addCertificateRoute,
   deleteCertificateRoute,
   showCertificateRoute,
-} from '../../contracts/access/routes.ts'
+} from '../../access/definitions/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readPemFiles } from '../core/pem-files.ts'
 

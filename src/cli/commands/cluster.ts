@@ -1,6 +1,7 @@
-import { decommissionRoute, hardenRoute, showSecurityRoute } from '../../contracts/access/routes.ts'
-import { backUpRoute, showBackupsRoute } from '../../contracts/backup/routes.ts'
-import { createUnknownHealth, formatClusterHealth } from '../../contracts/cluster/health.ts'
+import { decommissionRoute, hardenRoute, showSecurityRoute } from '../../access/definitions/routes.ts'
+import type { RouteBody } from '../../base/protocol/route.ts'
+import { backUpRoute, showBackupsRoute } from '../../cluster/definitions/backup-routes.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../cluster/definitions/health.ts'
 import {
   addServersRoute,
   cancelChangesRoute,
@@ -15,8 +16,7 @@ import {
   showServersRoute,
   stepDownRoute,
   trustServerRoute,
-} from '../../contracts/cluster/routes.ts'
-import type { RouteBody } from '../../contracts/protocol/route.ts'
+} from '../../cluster/definitions/routes.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'

@@ -1,5 +1,5 @@
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import { runQueryRoute } from '../../contracts/queries/routes.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import { runQueryRoute } from '../../query/definitions/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPortableTimes } from '../core/time-arguments.ts'
 

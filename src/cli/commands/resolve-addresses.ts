@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import type { CommandContext } from '../core/command.ts'

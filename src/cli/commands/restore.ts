@@ -1,10 +1,10 @@
+import type { AdminRoute } from '../../base/protocol/route.ts'
 import {
   endDrillRoute,
   restoreDataRoute,
   restoreDrillRoute,
   restoreSettingsRoute,
-} from '../../contracts/backup/routes.ts'
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+} from '../../cluster/definitions/backup-routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
 

@@ -1,6 +1,6 @@
 /** The step of `netq setup` that adds a channel and tests it. */
 
-import { UserError } from '../../contracts/messages/exit-status.ts'
+import { UserError } from '../../base/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { isHttpUrl } from '../../text/net/http-url.ts'
 import type { AnswerRule, Questioner } from './setup-questions.ts'

@@ -1,5 +1,5 @@
-import { installLineRoute } from '../../contracts/access/routes.ts'
-import { joinLineRoute } from '../../contracts/cluster/routes.ts'
+import { installLineRoute } from '../../access/definitions/routes.ts'
+import { joinLineRoute } from '../../cluster/definitions/routes.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 

@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
 import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'

@@ -1,6 +1,6 @@
-import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
-import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../contracts/protocol/local-api.ts'
-import { CLIENT_ADDRESS_HEADER } from '../../contracts/protocol/login.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../access/definitions/login.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../base/messages/problem.ts'
+import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../base/protocol/local-api.ts'
 import { requestUnixSocket, type UnixHttpResponse } from './unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */

@@ -1,4 +1,4 @@
-import { EXIT_STATUS, UserError } from '../../contracts/messages/exit-status.ts'
+import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { colorize } from '../../text/format/color.ts'

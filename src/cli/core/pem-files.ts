@@ -1,5 +1,5 @@
+import { UserError } from '../../base/messages/exit-status.ts'
 import { decodeUserText } from '../../config/text-decoding.ts'
-import { UserError } from '../../contracts/messages/exit-status.ts'
 import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
 import { readKeyBytes } from './key-files.ts'
 

@@ -1,9 +1,9 @@
 /** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
 
 import { existsSync } from 'node:fs'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { HTTP_RETRY_STATUS } from '../../contracts/messages/problem.ts'
-import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../contracts/protocol/local-api.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { HTTP_RETRY_STATUS } from '../../base/messages/problem.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
 import { formatServiceCommand } from '../../platform/daemon/container.ts'
 import { formatDemoCommand } from '../../platform/install-location.ts'
 import { resolvePaths } from '../../platform/paths.ts'

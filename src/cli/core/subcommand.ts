@@ -1,6 +1,6 @@
 /** Lets a command be built from others, with the same rights, messages and audit entries. */
 
-import { UserError } from '../../contracts/messages/exit-status.ts'
+import { UserError } from '../../base/messages/exit-status.ts'
 import { findCommand } from '../parse/match.ts'
 import type { CommandContext } from './command.ts'
 import { runRemoteCommand } from './remote-command.ts'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
+import { UserError } from '../../base/messages/exit-status.ts'
+import type { UploadFileRequest } from '../../base/protocol/local-api.ts'
 import { decodeUserText } from '../../config/text-decoding.ts'
-import { UserError } from '../../contracts/messages/exit-status.ts'
-import type { UploadFileRequest } from '../../contracts/protocol/local-api.ts'
 import { STANDARD_INPUT } from '../../grammar/placeholder-types.ts'
 import { errorMessage } from '../../platform/log.ts'
 

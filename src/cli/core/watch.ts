@@ -1,5 +1,5 @@
 import type { WriteStream } from 'node:tty'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { colorize } from '../../text/format/color.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { wrapText } from '../../text/format/wrap.ts'

@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
 import {
   type CliCommand,

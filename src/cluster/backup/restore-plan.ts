@@ -1,7 +1,6 @@
 import type { Redis } from 'ioredis'
-import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
-import type { RestoreAction } from '../../contracts/messages/restore-steps.ts'
-import type { RestoreMode } from '../../contracts/protocol/restore-staging.ts'
+import type { RestoreAction } from '../../base/messages/restore-steps.ts'
+import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import { listUsedCredentials } from '../../settings/devices/schema.ts'
 import {
   isChoiceAlwaysMarked,
@@ -11,6 +10,7 @@ import {
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
+import type { RestoreMode } from '../definitions/restore-staging.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'
 
 /** A store, or a loaded backup. */

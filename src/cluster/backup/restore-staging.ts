@@ -1,14 +1,14 @@
 import type { Redis } from 'ioredis'
+import { listRestoreItems } from '../../settings/framework/restore-rules.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
+import { readAlertNotifications } from '../../store/read/alerts.ts'
+import { readScalarSetting } from '../../store/settings/scalar.ts'
 import type {
   RestoreMode,
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
-} from '../../contracts/protocol/restore-staging.ts'
-import { listRestoreItems } from '../../settings/framework/restore-rules.ts'
-import { buildStoreKeys } from '../../store/client/keys.ts'
-import { readAlertNotifications } from '../../store/read/alerts.ts'
-import { readScalarSetting } from '../../store/settings/scalar.ts'
+} from '../definitions/restore-staging.ts'
 import { scanKeys } from './store-summary.ts'
 
 /** Entries per read and write: few enough not to block either Redis. */

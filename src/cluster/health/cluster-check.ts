@@ -1,18 +1,14 @@
+import { type HealthReason, healthReasons } from '../../base/messages/health-reasons.ts'
 import {
   ALERTS_DUTY,
   type DutyStatus,
   describeFailures,
   describeHandover,
   isUnreachable,
-} from '../../contracts/alerts/duties.ts'
-import { listEngineProblems } from '../../contracts/cluster/engine-mix.ts'
-import {
-  CLUSTER_HEALTH_STATES,
-  type ClusterHealth,
-  createUnknownHealth,
-} from '../../contracts/cluster/health.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../../contracts/cluster/path-problems.ts'
-import { type HealthReason, healthReasons } from '../../contracts/messages/health-reasons.ts'
+} from '../../detect/definitions/alerts/duties.ts'
+import { listEngineProblems } from '../definitions/engine-mix.ts'
+import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../definitions/health.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../definitions/path-problems.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 

@@ -1,9 +1,9 @@
-import { ALERTS_DUTY, isUnreachable } from '../../contracts/alerts/duties.ts'
-import type { ConnectionStats } from '../../contracts/cluster/connection-stats.ts'
-import type { MemoryBreakdown } from '../../contracts/cluster/server-report.ts'
-import type { HistoryStats } from '../../contracts/protocol/history-stats.ts'
-import type { QueryLatencies } from '../../contracts/protocol/query-latency.ts'
+import { ALERTS_DUTY, isUnreachable } from '../../detect/definitions/alerts/duties.ts'
+import type { HistoryStats } from '../../history/definitions/history-stats.ts'
+import type { QueryLatencies } from '../../query/definitions/query-latency.ts'
 import type { MetricFamily, MetricSample } from '../../text/format/prometheus.ts'
+import type { ConnectionStats } from '../definitions/connection-stats.ts'
+import type { MemoryBreakdown } from '../definitions/server-report.ts'
 import {
   evaluateProbe,
   getFreshObservation,

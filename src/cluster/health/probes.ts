@@ -1,6 +1,6 @@
-import { type HealthReason, healthReasons } from '../../contracts/messages/health-reasons.ts'
-import { serverStatuses } from '../../contracts/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../contracts/protocol/heartbeat-timing.ts'
+import { type HealthReason, healthReasons } from '../../base/messages/health-reasons.ts'
+import { serverStatuses } from '../../base/messages/server-status.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../base/protocol/heartbeat-timing.ts'
 import { filterResponsiveReplicas } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 

@@ -1,6 +1,6 @@
-import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../contracts/messages/quota-reasons.ts'
-import { isRecent } from '../../contracts/protocol/recency.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../base/messages/quota-reasons.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
+import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
 import { parseStoredRole } from '../../store/client/keys.ts'
 import {

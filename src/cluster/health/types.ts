@@ -1,13 +1,13 @@
-import type { DutyStatus } from '../../contracts/alerts/duties.ts'
+import type { ControllerReason } from '../../base/messages/controller-reasons.ts'
+import type { DutyStatus } from '../../detect/definitions/alerts/duties.ts'
 import type {
   ClientThrottlingStatus,
   ConnectionStats,
   RedisProcess,
-} from '../../contracts/cluster/connection-stats.ts'
-import type { ServerSummary } from '../../contracts/cluster/engine-mix.ts'
-import type { CertificateValidity } from '../../contracts/cluster/installed-certificate.ts'
-import type { RedisReport, SentinelReport } from '../../contracts/cluster/server-report.ts'
-import type { ControllerReason } from '../../contracts/messages/controller-reasons.ts'
+} from '../definitions/connection-stats.ts'
+import type { ServerSummary } from '../definitions/engine-mix.ts'
+import type { CertificateValidity } from '../definitions/installed-certificate.ts'
+import type { RedisReport, SentinelReport } from '../definitions/server-report.ts'
 
 /** The part of a Redis report that the health endpoints need. */
 export type RedisObservation = Pick<

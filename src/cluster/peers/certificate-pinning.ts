@@ -1,4 +1,4 @@
-import { type UnreachableReason, unreachableReasons } from '../../contracts/messages/unreachable-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 /** Communication with a peer is not possible; `reason` says why. */

@@ -1,15 +1,28 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ClusterMembership, PeerPollResult } from '../../contracts/cluster/server-report.ts'
-import { unreachableReasons } from '../../contracts/messages/unreachable-reasons.ts'
-import type { PeerRoute } from '../../contracts/peers/routes.ts'
-import { peerRoutes, redisRelayRoute } from '../../contracts/peers/routes.ts'
+import type { ServerClients } from '../../access/definitions/read-access.ts'
+import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
+import { unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
+import type { RouteBody } from '../../base/protocol/route.ts'
+import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
-} from '../../contracts/protocol/baseline-commands.ts'
+} from '../../detect/definitions/baseline-commands.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type Destination, readResponseBody, sendRequest } from '../../http/client/request.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { getBoundAddress } from '../../platform/net/server-addresses.ts'
+import {
+  SETTING_WRITE_RPCS,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../settings/framework/setting-writes.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -24,24 +37,11 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../../contracts/protocol/peer.ts'
-import { membershipListSchema } from '../../contracts/protocol/peer-report.ts'
-import type { ServerClients } from '../../contracts/protocol/read-access.ts'
-import type { RouteBody } from '../../contracts/protocol/route.ts'
-import {
-  SETTING_WRITE_RPCS,
-  type SettingEdit,
-  type SettingKind,
-  type SettingWriteResult,
-} from '../../contracts/protocol/setting-writes.ts'
-import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
-import { parseJsonWithSchema } from '../../contracts/schemas.ts'
-import { PinnedPool } from '../../http/client/pinned-pool.ts'
-import { type Destination, readResponseBody, sendRequest } from '../../http/client/request.ts'
-import { errorMessage } from '../../platform/log.ts'
-import { getBoundAddress } from '../../platform/net/server-addresses.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { parseErrorResponse } from '../../text/parse/error-response.ts'
+} from '../definitions/peer.ts'
+import { membershipListSchema } from '../definitions/peer-report.ts'
+import type { PeerRoute } from '../definitions/peer-routes.ts'
+import { peerRoutes, redisRelayRoute } from '../definitions/peer-routes.ts'
+import type { ClusterMembership, PeerPollResult } from '../definitions/server-report.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
 import {

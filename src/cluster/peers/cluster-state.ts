@@ -1,14 +1,14 @@
 import { lstatSync } from 'node:fs'
-import { findMisplacement, type Misplacement } from '../../contracts/cluster/misplacement.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
+import { findMisplacement, type Misplacement } from '../definitions/misplacement.ts'
 import type {
   ClusterChangeProposal,
   ClusterMembership,
   DesiredClusterConfig,
-} from '../../contracts/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { readVersionedFile } from '../../platform/versioned-files.ts'
+} from '../definitions/server-report.ts'
 import {
   type ClusterStateFile,
   formatStateFile,

@@ -1,8 +1,8 @@
 import { createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { PEER_PORT } from '../../contracts/protocol/peer.ts'
 import type { Logger } from '../../platform/log.ts'
+import { PEER_PORT } from '../definitions/peer.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 const NETWORK_WAIT_MS = 20_000

@@ -1,7 +1,7 @@
-import { primaryProbeRoute } from '../../contracts/cluster/health-routes.ts'
-import { HEALTH_PORT } from '../../contracts/protocol/local-api.ts'
-import type { Route } from '../../contracts/protocol/route.ts'
+import { HEALTH_PORT } from '../../base/protocol/local-api.ts'
+import type { Route } from '../../base/protocol/route.ts'
 import { fetchProbeStatus } from '../../http/client/health-probe.ts'
+import { primaryProbeRoute } from '../definitions/health-routes.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'
 

@@ -1,8 +1,8 @@
 import { isIP, isIPv4 } from 'node:net'
-import type { ClusterHealth } from '../../contracts/cluster/health.ts'
 import { isInContainer } from '../../platform/daemon/container.ts'
 import { readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { ClusterHealth } from '../definitions/health.ts'
 import { listLocalAddresses } from './local-address.ts'
 
 /** The name of a standalone server in its own reports, until it is given an address. Not an endpoint. */

@@ -3,13 +3,29 @@ import type { Server } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { errorToProblem } from '../../contracts/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../contracts/messages/problem.ts'
-import type { PeerRoute } from '../../contracts/peers/routes.ts'
-import { peerRoutes, redisRelayRoute } from '../../contracts/peers/routes.ts'
-import type { BaselineCommand, BaselineOutcome } from '../../contracts/protocol/baseline-commands.ts'
+import type { ServerClients } from '../../access/definitions/read-access.ts'
+import { errorToProblem } from '../../base/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../base/messages/problem.ts'
+import type { Route, RouteInput } from '../../base/protocol/route.ts'
+import type { BaselineCommand, BaselineOutcome } from '../../detect/definitions/baseline-commands.ts'
+import {
+  getRemoteAddress,
+  limitConnections,
+  SLOW_REQUEST_CHECK_INTERVAL_MS,
+} from '../../http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { parseRouteBody } from '../../http/serve-route.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
+import type { Logger } from '../../platform/log.ts'
+import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
+import {
+  SETTING_WRITE_RPCS,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../settings/framework/setting-writes.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -22,27 +38,11 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../../contracts/protocol/peer.ts'
-import { encodeServerReport } from '../../contracts/protocol/peer-report.ts'
-import type { ServerClients } from '../../contracts/protocol/read-access.ts'
-import type { Route, RouteInput } from '../../contracts/protocol/route.ts'
-import {
-  SETTING_WRITE_RPCS,
-  type SettingEdit,
-  type SettingKind,
-  type SettingWriteResult,
-} from '../../contracts/protocol/setting-writes.ts'
-import {
-  getRemoteAddress,
-  limitConnections,
-  SLOW_REQUEST_CHECK_INTERVAL_MS,
-} from '../../http/connection-limiter.ts'
-import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import { parseRouteBody } from '../../http/serve-route.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import type { Logger } from '../../platform/log.ts'
-import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
+} from '../definitions/peer.ts'
+import { encodeServerReport } from '../definitions/peer-report.ts'
+import type { PeerRoute } from '../definitions/peer-routes.ts'
+import { peerRoutes, redisRelayRoute } from '../definitions/peer-routes.ts'
+import type { ServerReport } from '../definitions/server-report.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import {
   type ProposedServerSource,

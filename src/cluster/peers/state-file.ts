@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ipSchema, serverOrderSchema } from '../../contracts/schemas.ts'
+import { ipSchema, serverOrderSchema } from '../../base/messages/schemas.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 
 const schema = z.object({

@@ -1,6 +1,6 @@
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { ServerReport } from '../definitions/server-report.ts'
 import { type CertificateDetails, describeCertificate } from './certificate-validation.ts'
 import type { ServerTlsIdentity } from './identity.ts'
 import { InstalledCertificate } from './installed-certificate.ts'

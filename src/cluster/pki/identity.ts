@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
-import { HTTPS_SERVER_NAME } from '../../contracts/cluster/connection-stats.ts'
 import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { HTTPS_SERVER_NAME } from '../definitions/connection-stats.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 
 /** The key and self-signed certificate that identify this server to its peers, created at first start. */

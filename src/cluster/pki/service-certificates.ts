@@ -1,15 +1,11 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
-import {
-  HTTPS_CERT_SUBJECT,
-  HTTPS_SERVER_NAME,
-  REDIS_CERT_SUBJECT,
-} from '../../contracts/cluster/connection-stats.ts'
 import { readRedisAccount, readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { HTTPS_CERT_SUBJECT, HTTPS_SERVER_NAME, REDIS_CERT_SUBJECT } from '../definitions/connection-stats.ts'
 import { formatIdentityPem, type ServerTlsIdentity } from './identity.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { encodeMonitoredAddresses } from '../../contracts/protocol/monitored-addresses.ts'
+import { encodeMonitoredAddresses } from '../../agent/definitions/monitored-addresses.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { addressTable } from '../../tables/l3/address.ts'

@@ -5,8 +5,8 @@ import {
   MAX_ASSIGNED_PAIRS,
   splitAssignment,
   toPairKey,
-} from '../../contracts/protocol/probe-assignment.ts'
-import { isRecent } from '../../contracts/protocol/recency.ts'
+} from '../../agent/definitions/probe-assignment.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'

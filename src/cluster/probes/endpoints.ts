@@ -1,5 +1,5 @@
-import { type AssignedPair, probePairSchema } from '../../contracts/protocol/probe-assignment.ts'
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { type AssignedPair, probePairSchema } from '../../agent/definitions/probe-assignment.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
 import { isPhysicalPortName } from '../../tables/link/link.ts'
 import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'

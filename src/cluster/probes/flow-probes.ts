@@ -4,9 +4,9 @@ import {
   findProbeProblem,
   MAX_FLOW_PROBES,
   toPairKey,
-} from '../../contracts/protocol/probe-assignment.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+} from '../../agent/definitions/probe-assignment.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import type { AgentRecord } from '../../query/definitions/store-reader.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { createNodeMatcher } from '../../text/net/node-selector.ts'

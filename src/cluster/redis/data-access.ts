@@ -1,7 +1,6 @@
 import { lstatSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { attempt } from '../../attempt.ts'
-import type { DeniedFile } from '../../contracts/cluster/data-version.ts'
 import { readRedisAccount, readUserName } from '../../platform/accounts.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import {
@@ -11,6 +10,7 @@ import {
   parseAofManifest,
   readAofManifest,
 } from '../../store/aof/format.ts'
+import type { DeniedFile } from '../definitions/data-version.ts'
 import { runAsRedisUser } from './data-directory.ts'
 
 /** Takes pairs of a `test` operator and a path, and prints the first path that fails. */

@@ -2,15 +2,6 @@ import { existsSync, lstatSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { attempt } from '../../attempt.ts'
-import {
-  type DataDamage,
-  type DataVersion,
-  type DeniedFile,
-  formatDeniedFile,
-  type OwedData,
-  owedDataSchema,
-} from '../../contracts/cluster/data-version.ts'
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import { listDirectory, readFileIfExists, replaceFile, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -20,6 +11,15 @@ import { recordRepairedAof } from '../../store/aof/live-aof.ts'
 import type { AofCut } from '../../store/aof/repair.ts'
 import { hasPositionFile, NO_DATA_VERSION, readSyncedPosition } from '../../store/aof/synced-position.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
+import {
+  type DataDamage,
+  type DataVersion,
+  type DeniedFile,
+  formatDeniedFile,
+  type OwedData,
+  owedDataSchema,
+} from '../definitions/data-version.ts'
+import type { ServerReport } from '../definitions/server-report.ts'
 import { describeDeniedFile, findDeniedFile } from './data-access.ts'
 import {
   type AofProblem,

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
-import type { RedisProcess } from '../../contracts/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
 import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
 import { toClientSubnet } from '../../text/net/ip.ts'
+import type { RedisProcess } from '../definitions/connection-stats.ts'
 
 const run = promisify(execFile)
 

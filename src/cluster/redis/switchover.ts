@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type Clock, SYSTEM_CLOCK } from '../../platform/clock.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'

@@ -1,6 +1,6 @@
-import type { ServerReport, UnsavedData } from '../../contracts/cluster/server-report.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { AofFlushError, type FlushFailureKind } from '../../store/aof/flush-error.ts'
+import type { ServerReport, UnsavedData } from '../definitions/server-report.ts'
 
 /** A busy disk can delay flushes for seconds. Only a longer delay is reported. */
 const QUIET_STALL_MS = 10_000

@@ -4,14 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
 import { decodeUserText } from '../../config/text-decoding.ts'
-import { showBackupsRoute } from '../../contracts/backup/routes.ts'
-import {
-  clusterViewRoute,
-  failoverHistoryRoute,
-  showServerConfigRoute,
-  showServersRoute,
-} from '../../contracts/cluster/routes.ts'
-import { historyStatsRoute } from '../../contracts/history/routes.ts'
+import { historyStatsRoute } from '../../history/definitions/routes.ts'
 import { callDaemon } from '../../http/client/rpc-client.ts'
 import { isInContainer } from '../../platform/daemon/container.ts'
 import { createSupervisor } from '../../platform/daemon/supervisor.ts'
@@ -24,6 +17,13 @@ import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
 import { VERSION } from '../../version.ts'
+import { showBackupsRoute } from '../definitions/backup-routes.ts'
+import {
+  clusterViewRoute,
+  failoverHistoryRoute,
+  showServerConfigRoute,
+  showServersRoute,
+} from '../definitions/routes.ts'
 
 /** Only the tail of each log is included: days on a quiet server, hours on a busy one. */
 const MAX_LOG_BYTES = 2 << 20

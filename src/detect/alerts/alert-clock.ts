@@ -1,4 +1,4 @@
-import type { AlertingStatus, ClockSteps, TimeShift } from '../../contracts/alerts/alert.ts'
+import type { AlertingStatus, ClockSteps, TimeShift } from '../definitions/alerts/alert.ts'
 import type { AlertCheckpoint } from './alert-store.ts'
 
 /** Smaller steps back are left to the tracker, and shorter pauses are no jumps. */

@@ -1,14 +1,14 @@
-import type { AlertNotification, StoredAlert } from '../../contracts/alerts/alert.ts'
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { NotifierSettings } from '../../notifier/config/parse.ts'
 import {
   type AlertRoutes,
   type Event,
   getSeverityRank,
   type Severity,
-} from '../../contracts/events/notifications.ts'
-import { isSilenceActive } from '../../contracts/events/silence.ts'
-import type { NotifierSettings } from '../../notifier/config/parse.ts'
+} from '../../notifier/definitions/notifications.ts'
+import { isSilenceActive } from '../../notifier/definitions/silence.ts'
 import { findSilence, listFilterReceivers, routeEvent } from '../../notifier/dispatch/routing.ts'
+import type { AlertNotification, StoredAlert } from '../definitions/alerts/alert.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 /** Matching is repeated in every step for every open condition, so its results are kept. */

@@ -1,22 +1,22 @@
-import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
+import type { Severity } from '../../notifier/definitions/notifications.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatNames } from '../../text/format/names.ts'
+import type { ProbableCause, StoredAlert } from '../definitions/alerts/alert.ts'
 import {
   type Diagnosis,
   type FaultKind,
   limitFlowNames,
   UNNAMED_FLOWS,
-} from '../../contracts/alerts/diagnosis.ts'
-import type { AlertHeadline } from '../../contracts/alerts/headline.ts'
-import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
+} from '../definitions/alerts/diagnosis.ts'
+import type { AlertHeadline } from '../definitions/alerts/headline.ts'
+import { isFlapping } from '../definitions/alerts/resolution-wait.ts'
 import {
   AFTERMATH_MS,
   CONVERGENCE_MS,
   ONSET_MS,
   OUTAGE_WAIT_MS,
   SKEW_MS,
-} from '../../contracts/alerts/timing.ts'
-import type { Severity } from '../../contracts/events/notifications.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatNames } from '../../text/format/names.ts'
+} from '../definitions/alerts/timing.ts'
 import type { AlertRouter } from './alert-router.ts'
 import type { CutFinder } from './cuts.ts'
 import { splitIntoFaults } from './grouping.ts'

@@ -1,17 +1,4 @@
-import {
-  ACKNOWLEDGMENT_KEY_PREFIX,
-  ALERT_KEY_PREFIX,
-  type AlertAcknowledgment,
-  type AlertingStatus,
-} from '../../contracts/alerts/alert.ts'
-import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
-import {
-  GAP_KEY_PREFIX,
-  OUTAGE_KEY_PREFIX,
-  OUTAGE_SERIES,
-  type OutageState,
-} from '../../contracts/outages/outage.ts'
-import { parseStoredRowText } from '../../contracts/protocol/batch.ts'
+import { parseStoredRowText } from '../../base/protocol/batch.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
 import { alertSeveritySetting, flapHoldSetting } from '../../settings/alerts/schema.ts'
@@ -29,6 +16,19 @@ import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { parseDuration } from '../../text/parse/time.ts'
+import {
+  ACKNOWLEDGMENT_KEY_PREFIX,
+  ALERT_KEY_PREFIX,
+  type AlertAcknowledgment,
+  type AlertingStatus,
+} from '../definitions/alerts/alert.ts'
+import { SERVER_WRITTEN_TABLES } from '../definitions/events/system-events.ts'
+import {
+  GAP_KEY_PREFIX,
+  OUTAGE_KEY_PREFIX,
+  OUTAGE_SERIES,
+  type OutageState,
+} from '../definitions/outages/outage.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 

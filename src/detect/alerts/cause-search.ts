@@ -1,14 +1,14 @@
-import type { ProbableCause } from '../../contracts/alerts/alert.ts'
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
+import type { ProbableCause } from '../definitions/alerts/alert.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { FoundCause } from '../definitions/alerts/continuous-checks.ts'
 import {
   AFTERMATH_MS,
   ONSET_MS,
   OUTAGE_WAIT_MS,
   RETENTION_MS,
   SKEW_MS,
-} from '../../contracts/alerts/timing.ts'
-import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
+} from '../definitions/alerts/timing.ts'
+import { getDetectionTime, type Outage } from '../definitions/outages/outage.ts'
 import type { SuspectedChange } from './remote-symptoms.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'

@@ -1,13 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
-import { isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
-import {
-  CONVERGENCE_MS,
-  ONSET_MS,
-  OUTAGE_WAIT_MS,
-  SKEW_MS,
-  STABLE_MS,
-} from '../../contracts/alerts/timing.ts'
+import type { AlertCondition, ConditionSource } from '../definitions/alerts/condition.ts'
+import { isMeasuredLoss } from '../definitions/alerts/diagnosis.ts'
+import { CONVERGENCE_MS, ONSET_MS, OUTAGE_WAIT_MS, SKEW_MS, STABLE_MS } from '../definitions/alerts/timing.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'

@@ -1,5 +1,5 @@
-import type { RouteGap } from '../../contracts/alerts/diagnosis.ts'
-import { CONVERGENCE_MS } from '../../contracts/alerts/timing.ts'
+import type { RouteGap } from '../definitions/alerts/diagnosis.ts'
+import { CONVERGENCE_MS } from '../definitions/alerts/timing.ts'
 import { collectNodes, formatEdge, isSubnet, type NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'

@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import type { LagContext } from './lagging-views.ts'
 import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
 

@@ -1,28 +1,28 @@
-import { isCoveredByAlerts } from '../../contracts/alerts/alert-event.ts'
-import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
+import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
+import { type Row, toListItems } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { isCoveredByAlerts } from '../definitions/alerts/alert-event.ts'
+import type { AlertCondition, ConditionScope } from '../definitions/alerts/condition.ts'
 import {
   type Diagnosis,
   diagnoseBgpSession,
   diagnoseDaemon,
   diagnoseDeviceFailure,
   LOGIN_OBJECT,
-} from '../../contracts/alerts/diagnosis.ts'
-import { LOGIN_KEY } from '../../contracts/events/device-events.ts'
+} from '../definitions/alerts/diagnosis.ts'
+import { LOGIN_KEY } from '../definitions/events/device-events.ts'
 import {
   changeToEvent,
   type EventWithoutId,
   type LoggedChange,
   parseLoggedRow,
-} from '../../contracts/events/events.ts'
+} from '../definitions/events/events.ts'
 import {
   LOST_CHANGES_KEY,
   SERVER_WRITTEN_TABLES,
   UNREADABLE_TABLE_KEY_PREFIX,
-} from '../../contracts/events/system-events.ts'
-import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
-import { type Row, toListItems } from '../../tables/core/table.ts'
-import { getTableTitle } from '../../tables/index.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
+} from '../definitions/events/system-events.ts'
 
 /** Rows are stored with their condition. A larger one is left out, and only a recovery event clears it. */
 const MAX_EVIDENCE_CHARS = 2000

@@ -1,8 +1,8 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { Diagnosis, RouteGap } from '../../contracts/alerts/diagnosis.ts'
-import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { formatNames } from '../../text/format/names.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { Diagnosis, RouteGap } from '../definitions/alerts/diagnosis.ts'
+import { ONSET_MS } from '../definitions/alerts/timing.ts'
 import type { Cut, CutFinder } from './cuts.ts'
 import type { Watermarks } from './watermarks.ts'
 

@@ -1,11 +1,11 @@
-import { type FaultKind, isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { type FaultKind, isMeasuredLoss, type TrafficLoss } from '../definitions/alerts/diagnosis.ts'
 import {
   AFTERMATH_MS,
   AGENT_CYCLE_MS,
   CONVERGENCE_MS,
   ONSET_MS,
   SKEW_MS,
-} from '../../contracts/alerts/timing.ts'
+} from '../definitions/alerts/timing.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'

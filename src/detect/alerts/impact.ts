@@ -1,8 +1,8 @@
-import { isInternet, isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
-import { selectVictims } from '../../contracts/alerts/victims.ts'
-import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
+import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isPointToPointSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { isInternet, isMeasuredLoss, type TrafficLoss } from '../definitions/alerts/diagnosis.ts'
+import { selectVictims } from '../definitions/alerts/victims.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 

@@ -3,8 +3,8 @@
  * until their next poll the checks compare old rows with new ones, and find losses that do not exist.
  */
 
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { type FaultKind, isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import { type FaultKind, isMeasuredLoss } from '../definitions/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, type TrackedCondition } from './tracked-condition.ts'

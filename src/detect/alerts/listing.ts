@@ -1,5 +1,5 @@
-import type { StoredAlert, StoredCondition } from '../../contracts/alerts/alert.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
+import type { StoredAlert, StoredCondition } from '../definitions/alerts/alert.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'

@@ -1,6 +1,6 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { TrafficLoss, Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { isPointToPointSubnet } from '../../text/net/ip.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { TrafficLoss, Wiring } from '../definitions/alerts/diagnosis.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 export interface LinkEnd {

@@ -1,5 +1,6 @@
-import type { StoredAlert } from '../../contracts/alerts/alert.ts'
-import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { getSeverityRank } from '../../notifier/definitions/notifications.ts'
+import type { StoredAlert } from '../definitions/alerts/alert.ts'
+import type { FaultKind } from '../definitions/alerts/diagnosis.ts'
 import {
   AGENT_CYCLE_MS,
   BATCH_MS,
@@ -9,9 +10,8 @@ import {
   SKEW_MS,
   STABLE_MS,
   STEP_MS,
-} from '../../contracts/alerts/timing.ts'
-import type { PageWait } from '../../contracts/alerts/waits.ts'
-import { getSeverityRank } from '../../contracts/events/notifications.ts'
+} from '../definitions/alerts/timing.ts'
+import type { PageWait } from '../definitions/alerts/waits.ts'
 import { type LagContext, restsOnLaggingTables } from './lagging-views.ts'
 import { getDiagnosis, getDueTime, getKind, type TrackedCondition } from './tracked-condition.ts'
 

@@ -1,12 +1,12 @@
 import { isIPv6 } from 'node:net'
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import { formatPort } from '../../network/cabling/ports.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import {
   type Diagnosis,
   type FaultKind,
   LOGIN_OBJECT,
   MISSING_TOOL_OBJECT,
-} from '../../contracts/alerts/diagnosis.ts'
-import { formatPort } from '../../network/cabling/ports.ts'
+} from '../definitions/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'

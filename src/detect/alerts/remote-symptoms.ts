@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { RouteGap } from '../../contracts/alerts/diagnosis.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { RouteGap } from '../definitions/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 

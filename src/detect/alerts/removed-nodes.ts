@@ -1,6 +1,6 @@
 /** What a decommissioned node leaves behind: the ports and sessions of its neighbors, which stay down. */
 
-import { CONVERGENCE_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
+import { CONVERGENCE_MS, STABLE_MS } from '../definitions/alerts/timing.ts'
 import { listObjects } from './relations.ts'
 import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
 

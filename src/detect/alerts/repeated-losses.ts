@@ -1,8 +1,8 @@
 /** Recognizes a second fault on paths that an older alert already reports as lost. */
 
-import { formatScope, type LostPairs } from '../../contracts/alerts/diagnosis.ts'
-import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { isInSubnet } from '../../text/net/ip.ts'
+import { formatScope, type LostPairs } from '../definitions/alerts/diagnosis.ts'
+import { ONSET_MS } from '../definitions/alerts/timing.ts'
 import { findUserLoss } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { listObjects } from './relations.ts'

@@ -1,10 +1,10 @@
-import type { ProbableCause } from '../../contracts/alerts/alert.ts'
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { getSeverityRank } from '../../contracts/events/notifications.ts'
+import { getSeverityRank } from '../../notifier/definitions/notifications.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatNames, selectNamed } from '../../text/format/names.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import type { ProbableCause } from '../definitions/alerts/alert.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import type { Impact } from './impact.ts'
 import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
 

@@ -1,11 +1,11 @@
-import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
+import { getSeverityRank } from '../../notifier/definitions/notifications.ts'
+import type { AlertCondition, ConditionScope } from '../definitions/alerts/condition.ts'
 import {
   type Diagnosis,
   FAULT_KINDS,
   type FaultKind,
   type TrafficLoss,
-} from '../../contracts/alerts/diagnosis.ts'
-import { getSeverityRank } from '../../contracts/events/notifications.ts'
+} from '../definitions/alerts/diagnosis.ts'
 
 /** A condition as a member of an alert. Times are in epoch milliseconds. */
 export interface TrackedCondition {

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { StoredAlert } from '../../contracts/alerts/alert.ts'
-import { isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
-import { getResolveWaitMs, isFlapping } from '../../contracts/alerts/resolution-wait.ts'
+import { addReturn, FaultMemory, markFlapping, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
+import type { StoredAlert } from '../definitions/alerts/alert.ts'
+import { isMeasuredLoss } from '../definitions/alerts/diagnosis.ts'
+import { getResolveWaitMs, isFlapping } from '../definitions/alerts/resolution-wait.ts'
 import {
   AGENT_CYCLE_MS,
   BATCH_MS,
@@ -11,8 +12,7 @@ import {
   REFRESH_MS,
   RETENTION_MS,
   STABLE_MS,
-} from '../../contracts/alerts/timing.ts'
-import { addReturn, FaultMemory, markFlapping, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
+} from '../definitions/alerts/timing.ts'
 import { describeAlert, identifyFault, isPlannedWork, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import { isSeenByNeighbors } from './dead-nodes.ts'

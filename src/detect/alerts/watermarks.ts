@@ -1,6 +1,6 @@
-import { SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
-import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { POLL_INTERVALS_MS } from '../../poller/definitions/poll-status.ts'
+import type { AgentRecord } from '../../query/definitions/store-reader.ts'
+import { SKEW_MS, STABLE_MS } from '../definitions/alerts/timing.ts'
 
 /** A node's links and sessions, or all its tables. */
 export type Input = keyof typeof POLL_INTERVALS_MS

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
+import { ApiError } from '../../base/messages/errors.ts'
 import { openLocalStore } from '../../cluster/api/core/forward-to-master.ts'
-import { type Alert, foldConditions } from '../../contracts/alerts/alert.ts'
-import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError } from '../../contracts/messages/errors.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { readAlerts } from '../../store/read/alerts.ts'
+import { type Alert, foldConditions } from '../definitions/alerts/alert.ts'
 import { type BaselineRouteDeps, editBaseline } from './baseline.ts'
 
 const RESOLUTION_TIMEOUT_MS = 3000

@@ -1,6 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
@@ -8,22 +11,19 @@ import {
 } from '../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { runTokenChange } from '../../cluster/api/core/token-change.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import { alertIdSchema, commentSchema } from '../definitions/alerts/acknowledgment.ts'
 import {
   type AlertAcknowledgment,
   MAX_COMMENT_CHARS,
   toAcknowledgmentJson,
-} from '../../contracts/alerts/alert.ts'
+} from '../definitions/alerts/alert.ts'
 import {
   acceptAlertRoute,
   acknowledgeAlertRoute,
   alertByTokenRoute,
   unacknowledgeAlertRoute,
-} from '../../contracts/alerts/routes.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { alertIdSchema, commentSchema } from '../../contracts/protocol/alert-acknowledgment.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { serveRoute } from '../../http/serve-route.ts'
+} from '../definitions/alerts/routes.ts'
 import { completeAcceptance } from './alert-acceptance.ts'
 import type { BaselineRouteDeps } from './baseline.ts'
 

@@ -1,4 +1,7 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import {
@@ -6,25 +9,22 @@ import {
   type MasterWriteDeps,
   replyWithCommandResults,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { acceptLossRoute, learnBaselineRoute } from '../../contracts/alerts/routes.ts'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { BaselineEditReply } from '../../contracts/protocol/baseline.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { serveRoute } from '../../http/serve-route.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { runQueryRoute } from '../../query/definitions/routes.ts'
+import { EDIT_BASELINE_QUERY } from '../../query/definitions/specs.ts'
+import { waitForReplicaAck } from '../../store/client/replication.ts'
+import { applyBaselineEdit } from '../../store/settings/baseline.ts'
+import { acceptLossRoute, learnBaselineRoute } from '../definitions/alerts/routes.ts'
+import type { BaselineEditReply } from '../definitions/baseline.ts'
 import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
   MAX_LISTED_LOSSES,
-} from '../../contracts/protocol/baseline-commands.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { runQueryRoute } from '../../contracts/queries/routes.ts'
-import { EDIT_BASELINE_QUERY } from '../../contracts/queries/specs.ts'
-import { callRoute } from '../../http/client/call-route.ts'
-import { serveRoute } from '../../http/serve-route.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { waitForReplicaAck } from '../../store/client/replication.ts'
-import { applyBaselineEdit } from '../../store/settings/baseline.ts'
+} from '../definitions/baseline-commands.ts'
 
 /** An edit is stale if the notifier has saved one of its own in the meantime. */
 const MAX_ATTEMPTS = 5

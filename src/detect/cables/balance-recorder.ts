@@ -1,5 +1,4 @@
-import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
-import { TICK_MS } from '../../contracts/protocol/packet-counts.ts'
+import { TICK_MS } from '../../stats/definitions/packet-counts.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -9,6 +8,7 @@ import {
   parseCableBalance,
   toCableBalanceRow,
 } from '../../tables/link/cable-balance.ts'
+import { NO_WIRING, type Wiring } from '../definitions/alerts/diagnosis.ts'
 import { BalanceTracker } from './balance-tracker.ts'
 
 /** An agent sends a reading within a second. */

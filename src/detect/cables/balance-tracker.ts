@@ -1,6 +1,6 @@
-import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
-import { IDLE_PORT, type PacketReading, READINGS_PER_SAMPLE } from '../../contracts/protocol/packet-counts.ts'
+import { IDLE_PORT, type PacketReading, READINGS_PER_SAMPLE } from '../../stats/definitions/packet-counts.ts'
 import type { CableBalance } from '../../tables/link/cable-balance.ts'
+import type { Wiring } from '../definitions/alerts/diagnosis.ts'
 import { CableComparator, type EndReading } from './cable-comparator.ts'
 import type { DirectionEstimator, Verdict } from './direction-estimator.ts'
 

@@ -1,4 +1,4 @@
-import { type PortCounts, TICK_MS } from '../../contracts/protocol/packet-counts.ts'
+import { type PortCounts, TICK_MS } from '../../stats/definitions/packet-counts.ts'
 import { DirectionEstimator } from './direction-estimator.ts'
 import type { Interval } from './interval-history.ts'
 

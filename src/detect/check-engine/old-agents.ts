@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 
 const MAX_LISTED_HOSTS = 5

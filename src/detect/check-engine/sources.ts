@@ -1,10 +1,10 @@
-import type { AlertMember } from '../../contracts/alerts/alert.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
+import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
+import type { AlertMember } from '../definitions/alerts/alert.ts'
 
 /** The data that checks can read. The methods reject while their source is unavailable. */
 export interface CheckSources {

@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { type CheckSuppression, compileFailureMatcher } from '../../settings/suppressions/schema.ts'
 import { compileHostMatcher, type LabelLookup } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'

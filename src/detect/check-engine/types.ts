@@ -3,15 +3,15 @@
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
  */
 
-import type { ExamplePath } from '../../contracts/alerts/condition.ts'
-import type { Diagnosis, PortName } from '../../contracts/alerts/diagnosis.ts'
-import type { Severity } from '../../contracts/events/notifications.ts'
-import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import type { Loss } from '../../network/expectations/baseline.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import type { Severity } from '../../notifier/definitions/notifications.ts'
+import type { StoreHealth } from '../../query/definitions/store-reader.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
+import type { ExamplePath } from '../definitions/alerts/condition.ts'
+import type { Diagnosis, PortName } from '../definitions/alerts/diagnosis.ts'
 import type { CheckSources } from './sources.ts'
 
 /** A check that evaluated nothing is `unknown`, never `passed`. */

@@ -1,7 +1,7 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'

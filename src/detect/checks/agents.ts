@@ -1,6 +1,6 @@
-import { diagnoseDeviceFailure } from '../../contracts/alerts/diagnosis.ts'
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { CheckDefinition } from '../check-engine/types.ts'
+import { diagnoseDeviceFailure } from '../definitions/alerts/diagnosis.ts'
 
 /** `Rotten` fails. `Waiting` is unknown: the servers could not receive heartbeats, or no poller runs. */
 export const agentsCheck: CheckDefinition = {

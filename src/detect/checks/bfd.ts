@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { bfdTable as table } from '../../tables/routing/bfd.ts'

@@ -1,11 +1,11 @@
-import { BOUNCE_MS } from '../../contracts/alerts/resolution-wait.ts'
-import { AFTERMATH_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
 import { forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { carrierTable, countMissedLosses } from '../../tables/link/carrier.ts'
 import { linkTable, toLinkEvent } from '../../tables/link/link.ts'
 import { isCabledPort } from '../check-engine/link-pairs.ts'
+import { BOUNCE_MS } from '../definitions/alerts/resolution-wait.ts'
+import { AFTERMATH_MS, STABLE_MS } from '../definitions/alerts/timing.ts'
 
 /** This many bounces in a row are flapping, until the link has been quiet for the longest pause. */
 const MIN_BOUNCES = 3

@@ -1,5 +1,5 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { osTable } from '../../tables/host/inventory.ts'

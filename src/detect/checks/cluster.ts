@@ -1,20 +1,20 @@
-import { ALERTS_DUTY, describeHandover, isUnreachable } from '../../contracts/alerts/duties.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { isRedisUnresponsive, serverStatuses } from '../../base/messages/server-status.ts'
+import type { ClusterView } from '../../base/protocol/local-api.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
-} from '../../contracts/cluster/cluster-view-schema.ts'
-import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { isRedisUnresponsive, serverStatuses } from '../../contracts/messages/server-status.ts'
-import type { ClusterView } from '../../contracts/protocol/local-api.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+} from '../../cluster/definitions/cluster-view-schema.ts'
+import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type ReportedProblem, toFinding } from '../check-engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../check-engine/types.ts'
+import { ALERTS_DUTY, describeHandover, isUnreachable } from '../definitions/alerts/duties.ts'
 
 /** An agent that reached the master more recently than this has found it again. */
 const MIN_SILENCE_MS = 10_000

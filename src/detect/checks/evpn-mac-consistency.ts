@@ -1,4 +1,4 @@
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'

@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'

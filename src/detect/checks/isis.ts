@@ -1,7 +1,7 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { isisAdjacencies } from '../../network/expectations/routing-ports.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'

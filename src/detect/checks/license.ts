@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { licenseTable as table } from '../../tables/host/inventory.ts'
 import { createRowTest } from '../check-engine/row-tests.ts'

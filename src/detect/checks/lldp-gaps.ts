@@ -1,6 +1,6 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { isFromOtherProtocol } from '../../network/state/polled-nodes.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'

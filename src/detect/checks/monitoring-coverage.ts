@@ -1,14 +1,14 @@
-import { MISSING_TOOL_OBJECT } from '../../contracts/alerts/diagnosis.ts'
-import { AWAITING_FIRST_POLL } from '../../contracts/devices/poll-status.ts'
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { describeMissingTool } from '../../contracts/protocol/missing-tools.ts'
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { describeMissingTool } from '../../agent/definitions/missing-tools.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
+import { AWAITING_FIRST_POLL } from '../../poller/definitions/poll-status.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { toInterfaceSubject } from '../check-engine/link-pairs.ts'
 import { evaluateRows, toFinding } from '../check-engine/row-tests.ts'
 import type { CheckDefinition, CheckListing, TestFinding } from '../check-engine/types.ts'
+import { MISSING_TOOL_OBJECT } from '../definitions/alerts/diagnosis.ts'
 
 /** The tables that checks and traces read. A list of all that a device lacks would be mostly Linux's. */
 const MAIN_TABLES = [

@@ -1,6 +1,6 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'

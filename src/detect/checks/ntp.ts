@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { ntpTable as table } from '../../tables/host/ntp.ts'
 import { evaluateRows, toUnknownOutcome } from '../check-engine/row-tests.ts'

@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { inventoryBriefTable, osTable as table } from '../../tables/host/inventory.ts'
 import { lacksFields, requireMajorityValue, toFinding } from '../check-engine/row-tests.ts'

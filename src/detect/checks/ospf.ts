@@ -1,7 +1,7 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/routing-ports.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'

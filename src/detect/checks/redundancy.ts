@@ -1,5 +1,5 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { lostRedundancyTest } from '../redundancy/lost-redundancy.ts'

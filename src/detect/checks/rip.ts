@@ -1,6 +1,6 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { ripAdjacencies } from '../../network/expectations/routing-ports.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'

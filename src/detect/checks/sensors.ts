@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { sensorsTable as table } from '../../tables/host/sensors.ts'
 import { createRowTest, UNDECIDED } from '../check-engine/row-tests.ts'

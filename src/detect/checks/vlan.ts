@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'

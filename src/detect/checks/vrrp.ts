@@ -1,6 +1,6 @@
-import { isRecent } from '../../contracts/protocol/recency.ts'
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { addressTable } from '../../tables/l3/address.ts'

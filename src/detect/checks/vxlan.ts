@@ -1,5 +1,5 @@
-import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { vxlanTable as table } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'

@@ -1,4 +1,3 @@
-import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan } from '../../network/expectations/intent/rule-plan.ts'
@@ -6,6 +5,7 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
 import { ALL_PORTS, type IntentRule, includesPort, parsePortRange } from '../../settings/intent/schema.ts'
 import type { PairList } from '../check-engine/types.ts'
+import type { ExamplePacket } from '../definitions/alerts/condition.ts'
 import type { FailedFlow } from '../reachability/failed-pairs.ts'
 
 /** Returns the packet of a problem as the arguments of a trace; nothing for a ping. */

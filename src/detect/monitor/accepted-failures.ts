@@ -1,6 +1,6 @@
-import type { AlertMember } from '../../contracts/alerts/alert.ts'
-import { formatConditionKey, formatTestId } from '../../contracts/alerts/continuous-checks.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
+import type { AlertMember } from '../definitions/alerts/alert.ts'
+import { formatConditionKey, formatTestId } from '../definitions/alerts/continuous-checks.ts'
 import { classifyFailure } from './classification.ts'
 import { identifyItem } from './test-report.ts'
 

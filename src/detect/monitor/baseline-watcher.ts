@@ -1,11 +1,11 @@
-import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
-import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
 import { HostCensus } from '../../network/expectations/host-census.ts'
 import { takeCensus } from '../../network/expectations/load-rows.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { REFRESH_MS } from '../definitions/alerts/timing.ts'
+import type { BaselineEdit } from '../definitions/baseline.ts'
 import { planLearning } from './baseline-edits.ts'
 
 /** With 1,000 agents, a changing network is shown to the learner every 20 s. */

@@ -1,4 +1,4 @@
-import type { ChangeLogEntry } from '../../contracts/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../base/protocol/batch.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LogFollower } from '../../store/read/log-follower.ts'
 

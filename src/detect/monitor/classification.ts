@@ -1,11 +1,11 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { bfdTable } from '../../tables/routing/bfd.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { FaultKind } from '../definitions/alerts/diagnosis.ts'
 
 type ConditionClass = Pick<AlertCondition, 'scope' | 'severity'>
 

@@ -1,10 +1,3 @@
-import {
-  type Diagnosis,
-  diagnoseBgpSession,
-  diagnoseDaemon,
-  type PortName,
-} from '../../contracts/alerts/diagnosis.ts'
-import { getUnreadableHoldMs } from '../../contracts/alerts/unreadable-hold.ts'
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -16,6 +9,13 @@ import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
 import { oneWayLldpTest } from '../checks/lldp-gaps.ts'
+import {
+  type Diagnosis,
+  diagnoseBgpSession,
+  diagnoseDaemon,
+  type PortName,
+} from '../definitions/alerts/diagnosis.ts'
+import { getUnreadableHoldMs } from '../definitions/alerts/unreadable-hold.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
 
 /** Bounds the size of a condition. The nodes only help to group it. */

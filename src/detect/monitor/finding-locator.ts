@@ -1,4 +1,3 @@
-import type { Diagnosis, PortName } from '../../contracts/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/expectations/routing-ports.ts'
@@ -11,6 +10,7 @@ import { bgpTable } from '../../tables/routing/bgp.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
 import { VXLAN_STATE_TEST } from '../checks/vxlan.ts'
+import type { Diagnosis, PortName } from '../definitions/alerts/diagnosis.ts'
 import { diagnosePort } from './finding-diagnosis.ts'
 
 /** Finds the link that a finding concerns, also after it has failed. */

@@ -1,4 +1,4 @@
-import { type ChangeLogEntry, getEntryTime, parseBatchPayload } from '../../contracts/protocol/batch.ts'
+import { type ChangeLogEntry, getEntryTime, parseBatchPayload } from '../../base/protocol/batch.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'

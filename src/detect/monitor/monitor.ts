@@ -1,19 +1,10 @@
-import type { ContinuousCheckResult } from '../../contracts/alerts/alert.ts'
-import {
-  type CheckProgress,
-  digestConditionKey,
-  type FoundCause,
-  formatTestId,
-  type TestReport,
-} from '../../contracts/alerts/continuous-checks.ts'
-import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
 import { describeDevice, type NetworkState } from '../../network/state/network-state.ts'
+import { toCheckName } from '../../query/definitions/check-specs.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
 import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
 import {
   type CheckFinding,
@@ -29,6 +20,15 @@ import { isSuppressionActive, SuppressionFilter } from '../check-engine/suppress
 import { type CheckDefinition, type CheckTest, predictsPaths } from '../check-engine/types.ts'
 import { interfacesCheck } from '../checks/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
+import type { ContinuousCheckResult } from '../definitions/alerts/alert.ts'
+import {
+  type CheckProgress,
+  digestConditionKey,
+  type FoundCause,
+  formatTestId,
+  type TestReport,
+} from '../definitions/alerts/continuous-checks.ts'
+import type { Wiring } from '../definitions/alerts/diagnosis.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { AcceptedFailures } from './accepted-failures.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'

@@ -1,16 +1,3 @@
-import type { AlertCondition, ExamplePath } from '../../contracts/alerts/condition.ts'
-import {
-  digestConditionKey,
-  formatConditionKey,
-  formatTestId,
-  type TestReport,
-} from '../../contracts/alerts/continuous-checks.ts'
-import {
-  type Diagnosis,
-  LOGIN_OBJECT,
-  limitFlowNames,
-  type TrafficLoss,
-} from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { selectListed } from '../../text/format/short-list.ts'
@@ -18,6 +5,19 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { type CheckFinding, type CheckResult, isCutShort } from '../check-engine/evaluate.ts'
 import { listNamedNodes } from '../check-engine/row-tests.ts'
 import type { FindingPart } from '../check-engine/types.ts'
+import type { AlertCondition, ExamplePath } from '../definitions/alerts/condition.ts'
+import {
+  digestConditionKey,
+  formatConditionKey,
+  formatTestId,
+  type TestReport,
+} from '../definitions/alerts/continuous-checks.ts'
+import {
+  type Diagnosis,
+  LOGIN_OBJECT,
+  limitFlowNames,
+  type TrafficLoss,
+} from '../definitions/alerts/diagnosis.ts'
 import { listDistinct } from '../reachability/stop-diagnosis.ts'
 import { classifyFailure, LABEL_BY_CHECK, toSubject } from './classification.ts'
 import { diagnoseFinding, findHoldTimeMs } from './finding-diagnosis.ts'

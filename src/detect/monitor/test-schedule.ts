@@ -1,4 +1,4 @@
-import { OUTAGE_WAIT_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
+import { OUTAGE_WAIT_MS, REFRESH_MS, STEP_MS } from '../definitions/alerts/timing.ts'
 
 /**
  * - `local` and `paths` tests compute only what a change touches.

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
-import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { describeWiring } from '../../network/cabling/wiring.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { HostPortMemory } from '../../network/expectations/host-ports.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import type { Wiring } from '../definitions/alerts/diagnosis.ts'
+import type { BaselineRows } from '../definitions/baseline.ts'
 
 /**
  * With 1,000 agents, a changing network is described every 20 s. The conditions show what has failed since.

@@ -1,6 +1,6 @@
-import { AFTERMATH_MS } from '../../contracts/alerts/timing.ts'
-import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
-import type { OutageState, PathCoverage, RecordingGap } from '../../contracts/outages/outage.ts'
+import { AFTERMATH_MS } from '../definitions/alerts/timing.ts'
+import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../definitions/outages/node-list.ts'
+import type { OutageState, PathCoverage, RecordingGap } from '../definitions/outages/outage.ts'
 import type { UnverifiedPaths } from './loss-selection.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { CheckProgress, DatedLosses } from '../../contracts/alerts/continuous-checks.ts'
-import type { Boundary, PathCoverage } from '../../contracts/outages/outage.ts'
 import type { PolledSource } from '../alerts/condition-table.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { CheckProgress, DatedLosses } from '../definitions/alerts/continuous-checks.ts'
+import type { Boundary, PathCoverage } from '../definitions/outages/outage.ts'
 
 /** The times at which a condition appeared, changed or vanished, since the last step of the engine. */
 export interface LossChange {

@@ -1,7 +1,3 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
-import { AGENT_CYCLE_MS, SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
-import { type Boundary, MIN_OUTAGE_MS } from '../../contracts/outages/outage.ts'
 import { findUserLoss } from '../alerts/impact.ts'
 import type { NetworkGraph } from '../alerts/network-graph.ts'
 import {
@@ -12,6 +8,10 @@ import {
   type TrackedCondition,
 } from '../alerts/tracked-condition.ts'
 import type { TrackerState } from '../alerts/tracker.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import { isMeasuredLoss, type TrafficLoss } from '../definitions/alerts/diagnosis.ts'
+import { AGENT_CYCLE_MS, SKEW_MS, STABLE_MS } from '../definitions/alerts/timing.ts'
+import { type Boundary, MIN_OUTAGE_MS } from '../definitions/outages/outage.ts'
 import type { LossChange } from './loss-feed.ts'
 
 /** The longest that probes take to show a change: four misses, one reply, or a minute's rate of loss. */

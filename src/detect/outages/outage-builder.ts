@@ -1,15 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
-import { MAX_NAMED_FLOWS, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
-import { OUTAGE_WAIT_MS } from '../../contracts/alerts/timing.ts'
-import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
-import {
-  type Boundary,
-  type FlowSpan,
-  type LostPaths,
-  MIN_OUTAGE_MS,
-  type Outage,
-} from '../../contracts/outages/outage.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { listOwnFaults } from '../alerts/alert-row.ts'
 import { measureExtent } from '../alerts/impact.ts'
@@ -21,6 +10,17 @@ import {
   isOpen,
   type TrackedCondition,
 } from '../alerts/tracked-condition.ts'
+import type { ProbableCause, StoredAlert } from '../definitions/alerts/alert.ts'
+import { MAX_NAMED_FLOWS, UNNAMED_FLOWS } from '../definitions/alerts/diagnosis.ts'
+import { OUTAGE_WAIT_MS } from '../definitions/alerts/timing.ts'
+import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../definitions/outages/node-list.ts'
+import {
+  type Boundary,
+  type FlowSpan,
+  type LostPaths,
+  MIN_OUTAGE_MS,
+  type Outage,
+} from '../definitions/outages/outage.ts'
 import { isMeasured, type LossSelector, type UserLoss } from './loss-selection.ts'
 
 /** Bounds a row. The names beyond it become `UNNAMED_FLOWS`. */

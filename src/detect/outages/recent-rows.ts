@@ -1,4 +1,4 @@
-import { RETENTION_MS } from '../../contracts/alerts/timing.ts'
+import { RETENTION_MS } from '../definitions/alerts/timing.ts'
 
 const MAX_ENDED_ROWS = 100
 

@@ -1,10 +1,3 @@
-import {
-  formatScope,
-  type LostPairs,
-  limitFlowNames,
-  type TrafficLoss,
-} from '../../contracts/alerts/diagnosis.ts'
-import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId } from '../../network/expectations/baseline.ts'
 import type { LagDetector } from '../../network/forwarding/lag-detector.ts'
@@ -23,6 +16,13 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { FindingPart, HostTestOutcome, TestFinding } from '../check-engine/types.ts'
+import {
+  formatScope,
+  type LostPairs,
+  limitFlowNames,
+  type TrafficLoss,
+} from '../definitions/alerts/diagnosis.ts'
+import { selectVictims, toInternetLoss } from '../definitions/alerts/victims.ts'
 import {
   countPairs,
   type FailedFlow,

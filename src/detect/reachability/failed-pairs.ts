@@ -1,4 +1,3 @@
-import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
 import type { Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { identifyStop } from '../../network/forwarding/stop-traits.ts'
@@ -6,6 +5,7 @@ import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, getEndpointName } from '../../network/graph/endpoints.ts'
 import type { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import type { PairList } from '../check-engine/types.ts'
+import type { ExamplePacket } from '../definitions/alerts/condition.ts'
 
 /** The flows that can be merged come in a row, so a new one is compared with the latest few. */
 const COMPARED_FLOWS = 4

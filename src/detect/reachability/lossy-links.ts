@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import type { CableBalance } from '../../network/loss/cable-balances.ts'
 import { listLossyCables, listRetransmissions, MeasurementMapper } from '../../network/loss/measurements.ts'

@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { type ExpectedAdjacency, listLostAdjacencies } from '../../network/expectations/adjacencies.ts'
 import { Baseline, formatLossId } from '../../network/expectations/baseline.ts'
 import type { AdjacencySource } from '../../network/expectations/routing-ports.ts'

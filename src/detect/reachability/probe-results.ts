@@ -1,4 +1,3 @@
-import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import type { PathMeasurement } from '../../network/loss/measurements.ts'
 import { findPacketLosses, mayConfirmLoss, type PacketLoss } from '../../network/loss/packet-losses.ts'
 import type { Place } from '../../network/loss/places.ts'
@@ -14,6 +13,7 @@ import { probeTable } from '../../tables/l3/probe.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
+import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'
 import { findSuspects, selectLossRows, summarizePaths } from './loss-findings.ts'
 
 /** Bounds the size of a condition. The places only help to group it. */

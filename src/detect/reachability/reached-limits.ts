@@ -1,4 +1,3 @@
-import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import {
   connectionLimitTable,
@@ -9,6 +8,7 @@ import {
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toFinding } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
+import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'
 
 const MAX_SHOWN_RULE_CHARS = 120
 

@@ -5,7 +5,7 @@
  * - a router that has a host route for a loopback, and whose packet is dropped regardless.
  */
 
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
 import type { ReplyVerdict } from '../../network/evaluate/expectation.ts'
 import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { isHandedOver } from '../../network/forwarding/gaps.ts'

@@ -1,4 +1,3 @@
-import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { INTERNET_ADDRESSES } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
@@ -10,6 +9,7 @@ import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { FindingPart } from '../check-engine/types.ts'
+import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'
 
 /** Beyond this number, the rest of a finding is one part. A cut-off leaf lacks a route to every other. */
 const MAX_PARTS = 20

@@ -1,9 +1,9 @@
 /** Alerts for the expected and declared paths that are neither delivered nor dropped for certain. */
 
-import type { PortName, TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { getFact, getTraits, isMissingData } from '../../network/forwarding/stop-traits.ts'
 import type { FindingPart } from '../check-engine/types.ts'
+import type { PortName, TrafficLoss } from '../definitions/alerts/diagnosis.ts'
 
 /** True if a silent agent, an unreadable table or a limit ends the path, which have alerts of their own. */
 export const isAwaitingData = (stop: PathStop | undefined): boolean =>

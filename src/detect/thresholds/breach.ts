@@ -1,6 +1,6 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { SKEW_MS } from '../../contracts/alerts/timing.ts'
 import type { HostMeasurements, Measurement } from '../../settings/thresholds/measurements.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import { SKEW_MS } from '../definitions/alerts/timing.ts'
 import { buildCondition, type CompiledRule, describeBreach } from './conditions.ts'
 
 /** A module's limit has no recovery value, so this share of it keeps a value at the limit from flapping. */

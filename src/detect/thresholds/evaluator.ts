@@ -1,5 +1,3 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import type { MeasurementFeed } from '../../settings/thresholds/events.ts'
 import {
   findVendorLimit,
@@ -7,6 +5,8 @@ import {
   type Measurement,
 } from '../../settings/thresholds/measurements.ts'
 import { isSuppressed } from '../../settings/thresholds/schema.ts'
+import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import { REFRESH_MS } from '../definitions/alerts/timing.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import type { CompiledRule } from './conditions.ts'
 import { CountWindow } from './count-window.ts'

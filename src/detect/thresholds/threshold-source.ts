@@ -1,11 +1,11 @@
 import { requireServiceSecrets } from '../../config/secrets.ts'
-import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
-import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
 import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
+import type { AlertCondition, ConditionSource } from '../definitions/alerts/condition.ts'
+import { REFRESH_MS } from '../definitions/alerts/timing.ts'
 import { ThresholdPoller } from './poller.ts'
 
 interface Run {

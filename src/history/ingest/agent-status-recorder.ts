@@ -1,8 +1,8 @@
-import type { PollStatus } from '../../contracts/devices/poll-status.ts'
-import { LOST_CHANGES_KEY } from '../../contracts/events/system-events.ts'
-import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
-import { computeHeartbeatTimeoutMs } from '../../contracts/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
+import { computeHeartbeatTimeoutMs } from '../../base/protocol/heartbeat-timing.ts'
+import { LOST_CHANGES_KEY } from '../../detect/definitions/events/system-events.ts'
+import type { PollStatus } from '../../poller/definitions/poll-status.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { findUnrecordedLosses } from '../storage/lost-changes.ts'
 

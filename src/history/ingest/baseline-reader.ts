@@ -1,12 +1,12 @@
-import { OBSERVED_TABLES } from '../../contracts/events/system-events.ts'
-import { BASELINE_SERIES } from '../../contracts/protocol/baseline.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
   parseLogEntry,
   parseStoredRowText,
   type RawStreamEntry,
-} from '../../contracts/protocol/batch.ts'
+} from '../../base/protocol/batch.ts'
+import { BASELINE_SERIES } from '../../detect/definitions/baseline.ts'
+import { OBSERVED_TABLES } from '../../detect/definitions/events/system-events.ts'
 import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'

@@ -3,11 +3,11 @@ import {
   getEntryTime,
   parseLogEntry,
   type RawStreamEntry,
-} from '../../contracts/protocol/batch.ts'
-import { isEntryBefore, parseEntryTime } from '../../contracts/protocol/entry-id.ts'
-import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
+} from '../../base/protocol/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
+import type { HistoryGap } from '../../query/definitions/store-reader.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
 import { readOldestRetainedId, readReplicationId } from '../../store/client/stream.ts'

@@ -1,6 +1,6 @@
-import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import type { ChangeLoss } from '../../contracts/protocol/lost-changes.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
+import type { ChangeLoss } from '../../base/protocol/lost-changes.ts'
+import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { HistoryRange } from './change-scan.ts'
 

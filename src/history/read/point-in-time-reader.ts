@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { BASELINE_SERIES, type BaselineRows } from '../../contracts/protocol/baseline.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { BASELINE_SERIES, type BaselineRows } from '../../detect/definitions/baseline.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -10,7 +10,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../contracts/queries/store-reader.ts'
+} from '../../query/definitions/store-reader.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'

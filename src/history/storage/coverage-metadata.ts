@@ -1,4 +1,4 @@
-import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
+import type { HistoryGap } from '../../query/definitions/store-reader.ts'
 import type { LimitOverrides } from '../../settings/limits/schema.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 

@@ -1,4 +1,4 @@
-import type { ChangeLogEntry } from '../../contracts/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../base/protocol/batch.ts'
 import { AgentStatusHistory } from './agent-status-history.ts'
 import { installChangeJournal } from './backup-change-journal.ts'
 import { ChunkDecoder, type HistoryChunk, type RowKeyFilter } from './chunk.ts'

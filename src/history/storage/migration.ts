@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { zstdDecompressSync } from 'node:zlib'
-import { parseStoredRowText } from '../../contracts/protocol/batch.ts'
+import { parseStoredRowText } from '../../base/protocol/batch.ts'
 import type { SystemdNotifier } from '../../platform/daemon/sd-notify.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'

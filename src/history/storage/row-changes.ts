@@ -1,6 +1,6 @@
-import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
-import { parseBatchPayload } from '../../contracts/protocol/batch.ts'
-import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import { parseBatchPayload } from '../../base/protocol/batch.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
+import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../detect/definitions/events/system-events.ts'
 import type { RowChange } from './chunk.ts'
 import type { StoredLogEntry } from './history-db.ts'
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
+import type { HistoryGap } from '../../query/definitions/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { isClockGap } from '../ingest/clock-step.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'

@@ -2,10 +2,10 @@ import {
   type HistoryPeerRequest,
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
-} from '../../contracts/protocol/peer.ts'
-import { relayHistoryRoute } from '../../contracts/relay/routes.ts'
+} from '../../cluster/definitions/peer.ts'
 import { callRoute } from '../../http/client/call-route.ts'
 import { fetchPeerAddresses } from '../../http/client/peer-addresses.ts'
+import { relayHistoryRoute } from '../../query/definitions/relay-routes.ts'
 import type { HistoryPeers } from './backfill.ts'
 
 /** Allows for the request being relayed by both servers' cts-auth. */

@@ -1,4 +1,4 @@
-import type { Route, RouteBody } from '../../contracts/protocol/route.ts'
+import type { Route, RouteBody } from '../../base/protocol/route.ts'
 import { callDaemon } from './rpc-client.ts'
 
 /** Calls a route of a local daemon, and returns its JSON response. Rejects on any failure. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { otherServersRoute } from '../../contracts/cluster/routes.ts'
+import { otherServersRoute } from '../../cluster/definitions/routes.ts'
 import { callRoute } from './call-route.ts'
 
 const responseSchema = z.object({ servers: z.array(z.string()) })

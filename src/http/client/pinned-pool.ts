@@ -1,6 +1,6 @@
 import { Agent, type AgentOptions } from 'node:http'
 import type { Socket } from 'node:net'
-import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../base/messages/problem.ts'
 import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../../platform/net/tls-connect.ts'
 import type { Destination } from './request.ts'
 

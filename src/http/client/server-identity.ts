@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
+import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerFingerprint, getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'

@@ -1,4 +1,4 @@
-import { STABLE_MS } from '../../contracts/alerts/timing.ts'
+import { STABLE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
 import {

@@ -4,7 +4,7 @@ import {
   BASELINE_REVISION_KEY,
   type BaselineEdit,
   type BaselineRows,
-} from '../../contracts/protocol/baseline.ts'
+} from '../../detect/definitions/baseline.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'

@@ -1,6 +1,6 @@
-import type { DeviceState } from '../../contracts/devices/device-state.ts'
-import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import type { DeviceState } from '../../poller/definitions/device-state.ts'
+import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000

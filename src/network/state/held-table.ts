@@ -1,4 +1,4 @@
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
 import { copyText } from '../../text/text-cache.ts'

@@ -1,6 +1,6 @@
-import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
-import type { ClusterView } from '../../contracts/protocol/local-api.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { ClusterView } from '../../base/protocol/local-api.ts'
+import type { BaselineRows } from '../../detect/definitions/baseline.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
 import {
   type FieldValue,
   formatRowKey,

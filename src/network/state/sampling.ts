@@ -1,7 +1,7 @@
 /** How far the rows of a polled device lag behind the device. */
 
-import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
+import { POLL_INTERVALS_MS } from '../../poller/definitions/poll-status.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'

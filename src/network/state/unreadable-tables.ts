@@ -1,4 +1,4 @@
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
 import { findTable } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'

@@ -1,5 +1,5 @@
-import { isNotice } from '../../contracts/events/notifications.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
+import { isNotice } from '../definitions/notifications.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
 import {
   defuseBrackets,

@@ -1,4 +1,4 @@
-import { isNotice } from '../../contracts/events/notifications.ts'
+import { isNotice } from '../definitions/notifications.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { type DeliveryResult, toFailedResult } from './adaptive-batcher.ts'
 import type { PagerDutyBudget } from './pagerduty-budget.ts'

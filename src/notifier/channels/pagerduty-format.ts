@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { AlertDetails } from '../../contracts/events/notifications.ts'
+import type { AlertDetails } from '../definitions/notifications.ts'
 import { buildPage, type Page } from '../page/page.ts'
 import { MAX_TITLE_CHARS } from '../page/title.ts'
 import {

@@ -1,6 +1,6 @@
-import type { Event } from '../../contracts/events/notifications.ts'
+import type { Event } from '../definitions/notifications.ts'
 
-export { type Event, SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
+export { type Event, SEVERITIES, type Severity } from '../definitions/notifications.ts'
 
 /** An event routed to a receiver, with the name of the filter that matched it. */
 export interface Notification {

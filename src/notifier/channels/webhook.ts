@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
-import type { AlertDetails } from '../../contracts/events/notifications.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import type { AlertDetails } from '../definitions/notifications.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
 import { HttpPoster } from './http-post.ts'

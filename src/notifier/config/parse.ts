@@ -10,8 +10,6 @@ import {
   parseYamlFile,
   toConfigIssues,
 } from '../../config/yaml-validation.ts'
-import type { FilterRule } from '../../contracts/events/notifications.ts'
-import { type Silence, toSilence } from '../../contracts/events/silence.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { normalizeChannelSpellings } from '../../settings/notifier/channel-spellings.ts'
 import type { Integration } from '../../settings/notifier/channel-types.ts'
@@ -20,6 +18,8 @@ import type { NotifierConfigFile } from '../../settings/notifier/schema.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy } from '../channels/index.ts'
+import type { FilterRule } from '../definitions/notifications.ts'
+import { type Silence, toSilence } from '../definitions/silence.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {

@@ -1,14 +1,6 @@
-import {
-  FILTER_RULE_KEYS,
-  type FilterRule,
-  SEVERITIES,
-  type Severity,
-} from '../../contracts/events/notifications.ts'
-import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
-import { hasSilenceEnded } from '../../contracts/events/silence.ts'
-import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import { describeSelectors, requireValidSelector } from '../../settings/labels/selectors.ts'
 import { findRuleProblem, listRegexMatches } from '../../settings/notifier/rule-problems.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
@@ -16,6 +8,9 @@ import { linkTable } from '../../tables/link/link.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
+import { FILTER_RULE_KEYS, type FilterRule, SEVERITIES, type Severity } from '../definitions/notifications.ts'
+import { selectRuleHosts } from '../definitions/rule-hosts.ts'
+import { hasSilenceEnded } from '../definitions/silence.ts'
 import type { NotifierFilter, NotifierSettings } from './parse.ts'
 
 const MAX_EXAMPLES = 8

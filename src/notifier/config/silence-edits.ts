@@ -1,9 +1,9 @@
 /** Silences are stored with the notifier's settings, but the configuration file does not have them. */
 
-import type { Silence, SilenceEntry } from '../../contracts/events/silence.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { MAX_CREATION_LEAD_MS } from '../../settings/framework/named-setting.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import type { Silence, SilenceEntry } from '../definitions/silence.ts'
 import { createRefusal } from './silence-requests.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */

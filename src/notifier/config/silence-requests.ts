@@ -1,8 +1,4 @@
-import type { FilterRule } from '../../contracts/events/notifications.ts'
-import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
-import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../../contracts/events/silence.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { SilenceRequest, UnsilenceRequest } from '../../contracts/protocol/silences.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
@@ -18,6 +14,10 @@ import {
   readTime,
   shareZone,
 } from '../../text/parse/time.ts'
+import type { FilterRule } from '../definitions/notifications.ts'
+import { selectRuleHosts } from '../definitions/rule-hosts.ts'
+import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../definitions/silence.ts'
+import type { SilenceRequest, UnsilenceRequest } from '../definitions/silence-requests.ts'
 
 export const createRefusal = (problem: string) =>
   new ApiError(apiErrors.create('bad-silence', { problem: toPrintable(problem) }))

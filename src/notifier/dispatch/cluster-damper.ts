@@ -1,8 +1,8 @@
-import type { Recurrence } from '../../contracts/alerts/alert.ts'
-import { getResolveWaitMs } from '../../contracts/alerts/resolution-wait.ts'
-import { getSeverityRank } from '../../contracts/events/notifications.ts'
-import { isRecent } from '../../contracts/protocol/recency.ts'
+import { isRecent } from '../../base/protocol/recency.ts'
+import type { Recurrence } from '../../detect/definitions/alerts/alert.ts'
+import { getResolveWaitMs } from '../../detect/definitions/alerts/resolution-wait.ts'
 import type { Event } from '../channels/types.ts'
+import { getSeverityRank } from '../definitions/notifications.ts'
 import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
 
 /** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */

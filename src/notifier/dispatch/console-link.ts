@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
-import { CONSOLE_PORT } from '../../contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../console/definitions/console-api.ts'
 import type { Event } from '../channels/types.ts'
 
 /** The sender's own console is known to be up. A standalone server may know no address of its own. */

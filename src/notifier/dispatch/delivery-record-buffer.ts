@@ -1,6 +1,6 @@
-import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
-import { MAX_RECORDS_PER_REQUEST } from '../../contracts/protocol/peer.ts'
+import { MAX_RECORDS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
+import type { DeliveryRecord } from '../definitions/notifications.ts'
 import { NotifierStateFile } from '../state-file.ts'
 
 /** An outage and its recovery each produce one record per receiver. */

@@ -1,11 +1,15 @@
-import { changeToCorrection, changeToEvent, type LoggedChange } from '../../contracts/events/events.ts'
-import { canWriteTable } from '../../contracts/events/system-events.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
   parseBatchLine,
   splitPayloadLines,
-} from '../../contracts/protocol/batch.ts'
+} from '../../base/protocol/batch.ts'
+import {
+  changeToCorrection,
+  changeToEvent,
+  type LoggedChange,
+} from '../../detect/definitions/events/events.ts'
+import { canWriteTable } from '../../detect/definitions/events/system-events.ts'
 import type { Event } from '../channels/types.ts'
 
 /** An event with its line number in the log entry, for use in a cursor. */

@@ -1,6 +1,6 @@
-import type { Recurrence } from '../../contracts/alerts/alert.ts'
-import { FLAPPING_RETURNS } from '../../contracts/alerts/resolution-wait.ts'
-import { FLAP_HOLD_MS } from '../../contracts/alerts/timing.ts'
+import type { Recurrence } from '../../detect/definitions/alerts/alert.ts'
+import { FLAPPING_RETURNS } from '../../detect/definitions/alerts/resolution-wait.ts'
+import { FLAP_HOLD_MS } from '../../detect/definitions/alerts/timing.ts'
 
 const MAX_REMEMBERED_FAULTS = 500
 

@@ -1,10 +1,10 @@
-import { isCoveredByAlerts } from '../../contracts/alerts/alert-event.ts'
-import type { FilterRule, FilterRuleKey } from '../../contracts/events/notifications.ts'
-import { isSilenceActive } from '../../contracts/events/silence.ts'
+import { isCoveredByAlerts } from '../../detect/definitions/alerts/alert-event.ts'
 import { isFullRegexMatch } from '../../text/parse/regex.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
+import type { FilterRule, FilterRuleKey } from '../definitions/notifications.ts'
+import { isSilenceActive } from '../definitions/silence.ts'
 
 /** The route of an event to one receiver, with the name of the first filter that selected it. */
 export interface ReceiverRoute {

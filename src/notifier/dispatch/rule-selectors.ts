@@ -1,6 +1,6 @@
-import { hasSilenceEnded } from '../../contracts/events/silence.ts'
 import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import type { NotifierSettings } from '../config/parse.ts'
+import { hasSilenceEnded } from '../definitions/silence.ts'
 
 /** Lists the selectors in the `hostname` rules of the filters and of the silences that have not ended. */
 export function listRuleSelectors({ filters, silences }: NotifierSettings, now: number): string[] {

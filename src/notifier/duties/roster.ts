@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { ALERTS_DUTY, type DutyRecord } from '../../contracts/alerts/duties.ts'
+import { ALERTS_DUTY, type DutyRecord } from '../../detect/definitions/alerts/duties.ts'
 import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'

@@ -1,8 +1,8 @@
-import type { AlertHeadline } from '../../contracts/alerts/headline.ts'
-import type { AlertDetails, Event, Severity } from '../../contracts/events/notifications.ts'
+import type { AlertHeadline } from '../../detect/definitions/alerts/headline.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatEventTime, toSingleLine } from '../channels/format.ts'
+import type { AlertDetails, Event, Severity } from '../definitions/notifications.ts'
 import { listRelated } from './related-conditions.ts'
 import { composeAlertTitle, composeEventTitle } from './title.ts'
 

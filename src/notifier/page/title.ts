@@ -1,5 +1,5 @@
-import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
-import type { AlertHeadline, AlertLoss } from '../../contracts/alerts/headline.ts'
+import type { FaultKind } from '../../detect/definitions/alerts/diagnosis.ts'
+import type { AlertHeadline, AlertLoss } from '../../detect/definitions/alerts/headline.ts'
 import { splitAtClause } from '../../text/format/clauses.ts'
 import { formatNames } from '../../text/format/names.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

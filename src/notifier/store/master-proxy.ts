@@ -1,4 +1,4 @@
-import type { NotifierPeerRequest, NotifierPeerResponse } from '../../contracts/protocol/peer.ts'
+import type { NotifierPeerRequest, NotifierPeerResponse } from '../../cluster/definitions/peer.ts'
 import {
   type MasterStoreOperations,
   type NotifierStore,

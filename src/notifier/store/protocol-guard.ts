@@ -1,5 +1,5 @@
-import { listSilenceEntries } from '../../contracts/events/silence.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { listSilenceEntries } from '../definitions/silence.ts'
 import { listRuleSelectors } from '../dispatch/rule-selectors.ts'
 import type { MasterStoreOperations } from './notifier-store.ts'
 import { parseStoredSettings } from './settings-sync.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { isMissingFunction } from '../../contracts/messages/write-errors.ts'
+import { isMissingFunction } from '../../base/messages/write-errors.ts'
 import { waitForReplicaAck } from '../../store/client/replication.ts'
 import type { MasterHandle } from '../master-link.ts'
 import { expireAttempts, type LoginAttempt, loginAttemptsSchema } from './login-budget.ts'

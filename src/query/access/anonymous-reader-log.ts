@@ -3,8 +3,8 @@ import {
   ANONYMOUS_READER_TTL_MS,
   type AnonymousReaders,
   MAX_ANONYMOUS_READERS,
-} from '../../contracts/protocol/read-access.ts'
-import { anonymousReadersRoute } from '../../contracts/queries/routes.ts'
+} from '../../access/definitions/read-access.ts'
+import { anonymousReadersRoute } from '../definitions/routes.ts'
 import type { NodeRecognizer, QueryClient } from './node-recognizer.ts'
 
 interface ReaderEntry {

@@ -1,5 +1,5 @@
 import type { IncomingMessage, RequestListener } from 'node:http'
-import { agentLoginRoute, loginRequestSchema, MAX_LOGIN_BYTES } from '../../contracts/protocol/agent-login.ts'
+import { agentLoginRoute, loginRequestSchema, MAX_LOGIN_BYTES } from '../../access/definitions/agent-login.ts'
 import { callRoute } from '../../http/client/call-route.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import { abortResponse, HttpError, type HttpReply, sendReply, toErrorReply } from '../../http/reply.ts'

@@ -1,5 +1,5 @@
 import { hash, timingSafeEqual } from 'node:crypto'
-import { deriveReadCredential, type NodeIdentity } from '../../contracts/protocol/read-access.ts'
+import { deriveReadCredential, type NodeIdentity } from '../../access/definitions/read-access.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'

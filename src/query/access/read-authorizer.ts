@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import {
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
   parseNodeIdentity,
-} from '../../contracts/protocol/read-access.ts'
+} from '../../access/definitions/read-access.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'

@@ -1,3 +1,4 @@
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,
@@ -5,13 +6,10 @@ import {
   type Alert,
   type AlertState,
   involvesHost,
-} from '../../contracts/alerts/alert.ts'
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
-import type { AlertOverview, StoreReader } from '../../contracts/queries/store-reader.ts'
+} from '../../detect/definitions/alerts/alert.ts'
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -32,6 +30,8 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { builtinQueries } from '../definitions/specs.ts'
+import type { AlertOverview, StoreReader } from '../definitions/store-reader.ts'
 import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson } from './json.ts'
 import { formatAlertList, formatSingleAlert } from './text.ts'
 import { buildAlertingWarnings } from './warnings.ts'

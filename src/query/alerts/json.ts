@@ -3,12 +3,12 @@ import {
   type Alert,
   type AlertingStatus,
   toAcknowledgmentJson,
-} from '../../contracts/alerts/alert.ts'
-import { CONDITION_SOURCES } from '../../contracts/alerts/condition.ts'
-import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
-import { STALE_MS } from '../../contracts/alerts/timing.ts'
-import { toWaitsJson, WAIT_REASONS } from '../../contracts/alerts/waits.ts'
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
+} from '../../detect/definitions/alerts/alert.ts'
+import { CONDITION_SOURCES } from '../../detect/definitions/alerts/condition.ts'
+import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
+import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
+import { toWaitsJson, WAIT_REASONS } from '../../detect/definitions/alerts/waits.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {
   booleanSchema,

@@ -1,13 +1,13 @@
-import { type Alert, foldConditions, type StoredCondition } from '../../contracts/alerts/alert.ts'
-import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
-import { formatWaits, toWaitsJson } from '../../contracts/alerts/waits.ts'
-import { checkNames } from '../../contracts/queries/check-specs.ts'
+import { type Alert, foldConditions, type StoredCondition } from '../../detect/definitions/alerts/alert.ts'
+import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
+import { formatWaits, toWaitsJson } from '../../detect/definitions/alerts/waits.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { formatLabels } from '../../text/net/labels.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { toHeaders } from '../core/result-columns.ts'
+import { checkNames } from '../definitions/check-specs.ts'
 import { ALERTS_SCHEMA } from './json.ts'
 
 const LABEL_CHARS = 15

@@ -1,7 +1,7 @@
-import { STALE_MS } from '../../contracts/alerts/timing.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import type { AlertOverview } from '../../contracts/queries/store-reader.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import type { AlertOverview } from '../definitions/store-reader.ts'
 
 const MAX_PROBLEM_CHARS = 500
 

@@ -1,6 +1,5 @@
 /** Finds the rows that came or went with an interface, a VNI or a subnet. */
 
-import { isDynamicRoute } from '../../contracts/queries/routine-changes.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
@@ -14,6 +13,7 @@ import {
   parsePrefix,
   toNetworkAddress,
 } from '../../text/net/ip.ts'
+import { isDynamicRoute } from '../definitions/routine-changes.ts'
 import { isWorkload } from './workloads.ts'
 
 /** The tables whose rows an operator creates, and from which others follow. */

@@ -1,15 +1,13 @@
-import { STALE_MS } from '../../contracts/alerts/timing.ts'
-import { ABANDONED_AFTER_MS } from '../../contracts/change-gate/change.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
+import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
+import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
+import { ABANDONED_AFTER_MS } from '../../detect/definitions/change-gate/change.ts'
 import {
   type EvaluationReply,
   type EvaluationRequest,
   evaluationRequestSchema,
-} from '../../contracts/change-gate/requests.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { EVALUATE_CHANGE_QUERY } from '../../contracts/queries/specs.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
-import { parseJsonWithSchema } from '../../contracts/schemas.ts'
+} from '../../detect/definitions/change-gate/requests.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
@@ -19,6 +17,8 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
+import { EVALUATE_CHANGE_QUERY } from '../definitions/specs.ts'
+import type { StoreReader } from '../definitions/store-reader.ts'
 import { type GateContext, scanHosts } from './context.ts'
 import {
   addDifferences,

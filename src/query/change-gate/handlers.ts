@@ -1,18 +1,17 @@
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { warningsToJson } from '../../base/messages/query-warnings.ts'
 import {
   type ChangeSummaryJson,
   toChangeJson,
   toChangeSummaryJson,
-} from '../../contracts/change-gate/change.ts'
-import { formatChangeReport } from '../../contracts/change-gate/format.ts'
+} from '../../detect/definitions/change-gate/change.ts'
+import { formatChangeReport } from '../../detect/definitions/change-gate/format.ts'
 import {
   FINDING_STATUSES,
   GATE_VERDICTS,
   SECTION_NAMES,
   toGateExitStatus,
-} from '../../contracts/change-gate/report.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { warningsToJson } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+} from '../../detect/definitions/change-gate/report.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -34,6 +33,7 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const LIST_COLUMNS = defineColumns({
   name: 'Change',

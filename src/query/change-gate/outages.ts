@@ -1,5 +1,5 @@
-import { formatNodes, hasOnlyNodes, mayIncludeNode } from '../../contracts/outages/node-list.ts'
-import { GAP_REASONS, type Outage, type RecordingGap } from '../../contracts/outages/outage.ts'
+import { formatNodes, hasOnlyNodes, mayIncludeNode } from '../../detect/definitions/outages/node-list.ts'
+import { GAP_REASONS, type Outage, type RecordingGap } from '../../detect/definitions/outages/outage.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { isConfinedTo, readOutages } from '../outages/read-outages.ts'
 import type { GateContext } from './context.ts'

@@ -6,7 +6,7 @@ import {
   type GateSection,
   SECTION_NAMES,
   type SectionName,
-} from '../../contracts/change-gate/report.ts'
+} from '../../detect/definitions/change-gate/report.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 
 /** Reports are kept in the store's memory. */

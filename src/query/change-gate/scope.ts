@@ -1,5 +1,5 @@
-import type { PlannedChange } from '../../contracts/change-gate/change.ts'
-import { ANY_TABLE, parseFindingPattern } from '../../contracts/change-gate/patterns.ts'
+import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
+import { ANY_TABLE, parseFindingPattern } from '../../detect/definitions/change-gate/patterns.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { bindNodeMatcher, type LabeledNode } from '../../text/net/node-selector.ts'

@@ -1,5 +1,3 @@
-import { isDynamicRoute } from '../../contracts/queries/routine-changes.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -7,6 +5,8 @@ import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { listChangedFields } from '../changes/causes/row-timeline.ts'
+import { isDynamicRoute } from '../definitions/routine-changes.ts'
+import type { StoreReader } from '../definitions/store-reader.ts'
 
 const isHost = ({ version, length }: IpPrefix) => length === (version === 4 ? 32 : 128)
 const toKey = (prefix: IpPrefix) => `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length}`

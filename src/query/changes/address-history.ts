@@ -1,5 +1,4 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
@@ -28,6 +27,7 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import {
   ADDRESS_EVENT_ACTIONS,
   type AddressLocation,

@@ -1,7 +1,6 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { type QueryWarning, queryWarnings, warningsToJson } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { type QueryWarning, queryWarnings, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { NewestChangesBuffer } from '../../history/read/newest-changes-buffer.ts'
@@ -32,6 +31,7 @@ import {
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { isAging } from './causes/layers.ts'
 import { formatRowId } from './change-summary.ts'
 import {

@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   findNewestChanges,
   type HistoryRange,

@@ -1,5 +1,3 @@
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { toCheckFinding } from '../../detect/check-engine/evaluate.ts'
 import { bgpLossTest } from '../../detect/checks/bgp.ts'
 import { isisLossTest } from '../../detect/checks/isis.ts'
@@ -37,6 +35,8 @@ import {
 } from '../core/handler.ts'
 import { createEnumSchema, nullableStringSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { ALL_CHECKS } from './index.ts'
 
 const ADJACENCY_TESTS = [bgpLossTest, ospfLossTest, isisLossTest, ripLossTest]

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -21,6 +20,7 @@ import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
 import { NOTHING_TO_CHECK } from './applicability.ts'
 import { type CheckRun, runChecks } from './run.ts'
 

@@ -3,8 +3,8 @@ import {
   type CheckProgress,
   type EventChange,
   eventChangeSchema,
-} from '../../contracts/alerts/continuous-checks.ts'
-import { AFTERMATH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
+} from '../../detect/definitions/alerts/continuous-checks.ts'
+import { AFTERMATH_MS, STEP_MS } from '../../detect/definitions/alerts/timing.ts'
 import type { CheckMonitor } from '../../detect/monitor/monitor.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'

@@ -1,4 +1,3 @@
-import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
 import {
   ENDPOINT_KINDS,
@@ -22,6 +21,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { loadReachability } from './baseline-handler.ts'
 
 const SCHEMA = {

@@ -1,5 +1,4 @@
-import { AFTERMATH_MS } from '../../contracts/alerts/timing.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   type CheckFinding,
   type FailedCheck,
@@ -8,6 +7,7 @@ import {
 } from '../../detect/check-engine/evaluate.ts'
 import { listNamedNodes } from '../../detect/check-engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../../detect/check-engine/types.ts'
+import { AFTERMATH_MS } from '../../detect/definitions/alerts/timing.ts'
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'

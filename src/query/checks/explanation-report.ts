@@ -1,5 +1,5 @@
-import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
-import { ONSET_MS } from '../../contracts/alerts/timing.ts'
+import type { FoundCause } from '../../detect/definitions/alerts/continuous-checks.ts'
+import { ONSET_MS } from '../../detect/definitions/alerts/timing.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'

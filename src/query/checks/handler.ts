@@ -1,8 +1,7 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { type QueryWarning, warningsToJson } from '../../contracts/messages/query-warnings.ts'
-import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../contracts/protocol/console-api.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../console/definitions/console-api.ts'
 import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../detect/check-engine/evaluate.ts'
 import type {
   CheckDefinition,
@@ -22,6 +21,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import type { ResultColumn } from '../definitions/column-annotations.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE, NOTHING_TO_CHECK } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'

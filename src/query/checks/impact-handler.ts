@@ -1,6 +1,5 @@
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import {
   IMPACT_CODES,
   IMPACT_RESULTS,
@@ -31,6 +30,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { assessFailure } from './impact-assessment.ts'
 import { formatSelection, selectFailure } from './impact-selection.ts'
 

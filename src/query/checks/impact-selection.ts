@@ -1,4 +1,3 @@
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
 import { createFailure, type Failure, type ImpactFinding } from '../../network/analysis/failure.ts'
 import { listStaleNodes } from '../../network/analysis/impact.ts'
 import { isPhysicalType, PortMap } from '../../network/analysis/port-map.ts'
@@ -11,6 +10,7 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { bindNodeMatcher, splitLinkSelector } from '../../text/net/node-selector.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
+import type { AgentRecord } from '../definitions/store-reader.ts'
 
 interface SelectedLink {
   readonly hostnames: readonly string[]

@@ -1,10 +1,10 @@
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import { formatWarnings, type QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { formatWarnings, type QueryWarning } from '../../base/messages/query-warnings.ts'
 import { type CheckFinding, type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import { formatJunit, type JunitCase, type JunitSuite } from '../../text/format/junit.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
 import { type CheckComparison, toChangeVerdict } from './compare-with-earlier.ts'
 
 /** CI systems refuse reports of many megabytes. */

@@ -1,6 +1,4 @@
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../detect/checks/reachability.ts'
 import { evaluateRules, selectIntentRows } from '../../detect/flows/intent-rules.ts'
 import { evaluateLearnedFlows } from '../../detect/flows/learned-flows.ts'
@@ -16,12 +14,14 @@ import { NodeAddresses } from '../../network/expectations/intent/node-addresses.
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../settings/framework/setting-writes.ts'
 import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const listSchema = { type: 'array', items: stringSchema } as const
 

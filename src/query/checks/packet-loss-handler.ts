@@ -1,4 +1,3 @@
-import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { describeCableLoss } from '../../detect/reachability/lossy-links.ts'
 import {
   COUNTER_SIGNS,
@@ -18,6 +17,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { loadReachability } from './baseline-handler.ts'
 
 const SCHEMA = {

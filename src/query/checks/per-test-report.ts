@@ -3,11 +3,11 @@
  * listed as unverified and do not pass.
  */
 
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { type CheckFinding, type CheckResult, listFindingHosts } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
 
 export interface PerTestReportInput {
   readonly check: CheckDefinition

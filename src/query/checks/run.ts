@@ -1,5 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   type CheckResult,
   evaluateTests,
@@ -27,6 +26,7 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
 import { isApplicable } from './applicability.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
 

@@ -1,6 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import type { TestSelector } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
@@ -10,6 +9,7 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { bindNodeMatcher } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
+import type { AgentRecord } from '../definitions/store-reader.ts'
 
 /** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
 export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {

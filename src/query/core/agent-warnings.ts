@@ -1,7 +1,6 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../contracts/messages/quota-reasons.ts'
-import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../base/messages/quota-reasons.ts'
+import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import {
   evaluateLiveness,
   hasClockSkew,
@@ -10,6 +9,7 @@ import {
 } from '../../network/state/agent-liveness.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
+import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */

@@ -1,9 +1,9 @@
-import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { isTableCurrent } from '../../network/state/unreadable-tables.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import type { ResultColumn } from '../definitions/column-annotations.ts'
+import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import {
   booleanSchema,
   nullableStringSchema,

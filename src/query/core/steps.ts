@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { SAMPLE_INTERVALS_MS, type SampleKind } from '../../contracts/protocol/samples.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SAMPLE_INTERVALS_MS, type SampleKind } from '../../stats/definitions/samples.ts'
 import type { Steps } from '../../stats/rate-series.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import type { QueryParams } from './handler.ts'

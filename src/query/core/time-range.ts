@@ -1,7 +1,6 @@
 import { statSync } from 'node:fs'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type {
@@ -19,6 +18,7 @@ import { resolveLimits } from '../../settings/limits/schema.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { findRangeReference, formatIsoSeconds, readTime, shareQueryZone } from '../../text/parse/time.ts'
+import type { StoreReader } from '../definitions/store-reader.ts'
 import type { QueryParams } from './handler.ts'
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */

@@ -1,5 +1,4 @@
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { listFlowWarnings } from '../../detect/checks/reachability.ts'
 import { classifyFlow, describeFlow, FLOW_STATES, type FlowStatus } from '../../detect/flows/flow-status.ts'
 import { evaluateRules } from '../../detect/flows/intent-rules.ts'
@@ -28,6 +27,7 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { readOutages } from '../outages/read-outages.ts'
 import { AvailabilityMeter } from './availability.ts'
 

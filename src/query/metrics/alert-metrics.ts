@@ -3,8 +3,8 @@ import type {
   AlertingStatus,
   AlertState,
   ContinuousCheckResult,
-} from '../../contracts/alerts/alert.ts'
-import type { Severity } from '../../contracts/events/notifications.ts'
+} from '../../detect/definitions/alerts/alert.ts'
+import type { Severity } from '../../notifier/definitions/notifications.ts'
 import type { ValidationResult } from '../../settings/validations/schema.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 

@@ -1,7 +1,7 @@
-import type { DeviceState } from '../../contracts/devices/device-state.ts'
-import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import { correctClockSkew, getLastContact } from '../../network/state/agent-liveness.ts'
+import type { DeviceState } from '../../poller/definitions/device-state.ts'
+import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 export const stateMetrics: MetricSet<{ readonly health: StoreHealth; readonly now: number }> = {

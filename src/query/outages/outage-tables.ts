@@ -1,11 +1,11 @@
-import type { GapJson, OutageJson } from '../../contracts/outages/outage-json.ts'
+import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
 import {
   formatAffected,
   formatGapNodes,
   formatLength,
   formatStart,
   type TimeFormatter,
-} from '../../contracts/outages/outage-text.ts'
+} from '../../detect/definitions/outages/outage-text.ts'
 import { formatMarkdownHeading, formatMarkdownTable } from '../../text/format/markdown.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { toHeaders } from '../core/result-columns.ts'

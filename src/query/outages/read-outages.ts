@@ -1,6 +1,6 @@
-import { STALE_MS } from '../../contracts/alerts/timing.ts'
-import { ApiError } from '../../contracts/messages/errors.ts'
-import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../contracts/outages/node-list.ts'
+import { ApiError } from '../../base/messages/errors.ts'
+import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
+import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../detect/definitions/outages/node-list.ts'
 import {
   type Boundary,
   GAP_KEY_PREFIX,
@@ -10,7 +10,7 @@ import {
   type Outage,
   parseOutageRows,
   type RecordingGap,
-} from '../../contracts/outages/outage.ts'
+} from '../../detect/definitions/outages/outage.ts'
 import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { QueryDataSources } from '../core/handler.ts'

@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs'
-import { readNodeApiToken } from '../../config/node-api-token.ts'
 import {
   formatNodeIdentity,
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
   parseNodeIdentity,
-} from '../../contracts/protocol/read-access.ts'
+} from '../../access/definitions/read-access.ts'
+import { readNodeApiToken } from '../../config/node-api-token.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -1,16 +1,14 @@
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
-import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
-import { createProblem } from '../../contracts/messages/problem.ts'
-import { addLegacyFields } from '../../contracts/protocol/legacy-queries.ts'
+import { createProblem } from '../../base/messages/problem.ts'
 import {
   EXIT_STATUS_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../contracts/protocol/local-api.ts'
-import { runQueryRoute } from '../../contracts/queries/routes.ts'
+} from '../../base/protocol/local-api.ts'
+import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
 import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { type HttpTimeouts, sendRequest } from '../../http/client/request.ts'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
@@ -23,6 +21,8 @@ import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { toWireRequest } from '../../settings/sites/site-query.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import { addLegacyFields } from '../definitions/legacy-queries.ts'
+import { runQueryRoute } from '../definitions/routes.ts'
 import type { NodeCredentials } from './node-credentials.ts'
 
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })

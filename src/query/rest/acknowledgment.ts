@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
-import { alertByTokenRoute } from '../../contracts/alerts/routes.ts'
-import { BASELINE_QUERY_TIMEOUT_MS } from '../../contracts/protocol/baseline-commands.ts'
-import type { RouteInput } from '../../contracts/protocol/route.ts'
-import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
+import type { RouteInput } from '../../base/protocol/route.ts'
+import { alertByTokenRoute } from '../../detect/definitions/alerts/routes.ts'
+import { BASELINE_QUERY_TIMEOUT_MS } from '../../detect/definitions/baseline-commands.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 
 export const ACKNOWLEDGMENT_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acknowledgment`

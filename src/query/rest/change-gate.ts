@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
-import { changeByTokenRoute } from '../../contracts/change-gate/routes.ts'
-import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
+import { changeByTokenRoute } from '../../detect/definitions/change-gate/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 
 export const CHANGE_PATH_TEMPLATE = `${REST_PATH_PREFIX}change/{name}`

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import {
   type ApplyRequest,
@@ -9,6 +8,7 @@ import {
 } from '../../settings/framework/configuration.ts'
 import { configurationByTokenRoute } from '../../settings/framework/routes.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
+import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
 
 export const CONFIGURATION_PATH = `${REST_PATH_PREFIX}configuration`

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { requireShallowJson } from '../../http/json-depth.ts'

@@ -1,10 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { createProblem } from '../../contracts/messages/problem.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import { DOCUMENT_FORMATS, findDocumentFormat } from '../../contracts/queries/document-formats.ts'
-import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
-import { classifyQuery } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { createProblem } from '../../base/messages/problem.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
 import {
   abortResponse,
@@ -16,6 +13,9 @@ import {
 } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import { DOCUMENT_FORMATS, findDocumentFormat } from '../definitions/document-formats.ts'
+import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../definitions/routes.ts'
+import { classifyQuery } from '../definitions/specs.ts'
 import type { MetricsEndpoint } from '../metrics/endpoint.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
 import { type QueryQueues, selectQueue } from '../service/scheduler.ts'

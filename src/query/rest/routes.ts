@@ -1,5 +1,4 @@
-import { MAX_PAGE_ROWS } from '../../contracts/protocol/local-api.ts'
-import { type DocumentFormat, listDocumentFormats } from '../../contracts/queries/document-formats.ts'
+import { MAX_PAGE_ROWS } from '../../base/protocol/local-api.ts'
 import {
   deriveQueryParameters,
   InvalidParametersError,
@@ -9,6 +8,7 @@ import { isSiteQuery } from '../../settings/sites/site-query.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
+import { type DocumentFormat, listDocumentFormats } from '../definitions/document-formats.ts'
 import { queryHandlers } from '../service/registry.ts'
 
 /** The size of a page that has a cursor but no limit. */

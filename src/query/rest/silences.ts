@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { silenceByTokenRoute } from '../../contracts/notifier/routes.ts'
-import { REST_PATH_PREFIX } from '../../contracts/queries/routes.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { silenceByTokenRoute } from '../../notifier/definitions/routes.ts'
+import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 
 export const SILENCES_PATH = `${REST_PATH_PREFIX}silences`

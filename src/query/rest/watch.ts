@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { abortResponse, type HttpReply, toErrorReply } from '../../http/reply.ts'
 import { OverloadedError } from '../../http/request-queue.ts'
 import type { Logger } from '../../platform/log.ts'

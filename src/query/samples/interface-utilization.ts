@@ -1,13 +1,13 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { CounterValues } from '../../contracts/protocol/counter-increases.ts'
-import { findInterfaceIncrease } from '../../contracts/protocol/misread-counters.ts'
-import { computeUtilizationPercent } from '../../contracts/protocol/samples.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { CounterValues } from '../../stats/definitions/counter-increases.ts'
+import { findInterfaceIncrease } from '../../stats/definitions/misread-counters.ts'
+import { computeUtilizationPercent } from '../../stats/definitions/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatPortSpeed } from '../../text/format/units.ts'
 import { nullableNumberSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import {
   createColumnView,
   defineSampleQuery,

@@ -1,11 +1,11 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { DiskSample, ResourceSample } from '../../contracts/protocol/samples.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { DiskSample, ResourceSample } from '../../stats/definitions/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { explainStatisticsFailure } from '../core/interface-usage.ts'
 import { nullableNumberSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import {
   createColumnView,
   defineSampleQuery,

@@ -1,10 +1,8 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
-import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../contracts/protocol/samples.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../stats/definitions/samples.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
@@ -21,6 +19,8 @@ import {
 import { booleanSchema, type ResultSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { toHeaders } from '../core/result-columns.ts'
+import type { ResultColumn } from '../definitions/column-annotations.ts'
+import type { AgentRecord } from '../definitions/store-reader.ts'
 
 type SamplesByHost<Kind extends SampleKind> = ReadonlyMap<string, LatestSample<Kind>>
 

@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import type { GaugeKind, GaugeSeries, GaugeStore } from '../../stats/gauge-store.ts'
 import { requirePointLimit, type Steps } from '../../stats/rate-series.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import { READ_ONLY_USER_PREFIX } from '../../contracts/protocol/local-api.ts'
-import { builtinQueries, INTERNAL_QUERIES } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import { READ_ONLY_USER_PREFIX } from '../../base/protocol/local-api.ts'
 import { isAdministrator } from '../../platform/accounts.ts'
 import type { PeerAccount } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../settings/api-tokens/scopes.ts'
+import { builtinQueries, INTERNAL_QUERIES } from '../definitions/specs.ts'
 
 /** Decides who may read the audit log without an API token. It names accounts and their addresses. */
 export class AuditAccessPolicy {

@@ -1,20 +1,14 @@
 import { hostname } from 'node:os'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import { clusterViewSchema } from '../../cluster/definitions/cluster-view-schema.ts'
+import { clusterViewRoute } from '../../cluster/definitions/routes.ts'
 import { requireServiceSecrets } from '../../config/secrets.ts'
-import { changeSetting } from '../../contracts/change-gate/storage.ts'
-import { clusterViewSchema } from '../../contracts/cluster/cluster-view-schema.ts'
-import { clusterViewRoute } from '../../contracts/cluster/routes.ts'
-import { reportCorruptChunkRoute } from '../../contracts/history/routes.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import {
-  CONTINUOUS_CHECKS_QUERY,
-  EDIT_BASELINE_QUERY,
-  hasLiveModel,
-  usesLiveModel,
-} from '../../contracts/queries/specs.ts'
+import { changeSetting } from '../../detect/definitions/change-gate/storage.ts'
 import { createChangeFeed } from '../../detect/monitor/change-feed.ts'
 import { LiveModel } from '../../detect/monitor/live-model.ts'
 import { ModelLease, ModelTurns } from '../../detect/monitor/model-turns.ts'
 import { CheckMonitor } from '../../detect/monitor/monitor.ts'
+import { reportCorruptChunkRoute } from '../../history/definitions/routes.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { callRoute } from '../../http/client/call-route.ts'
@@ -54,6 +48,12 @@ import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
+import {
+  CONTINUOUS_CHECKS_QUERY,
+  EDIT_BASELINE_QUERY,
+  hasLiveModel,
+  usesLiveModel,
+} from '../definitions/specs.ts'
 import { HistoryLossDetector } from './history-loss-detector.ts'
 import { executeQuery } from './registry.ts'
 

@@ -1,4 +1,3 @@
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type {
   AvailableHistoryRange,
@@ -6,6 +5,7 @@ import type {
   HistoryDiskUsage,
 } from '../../history/read/history-access.ts'
 import type { LocalHistory } from '../core/time-range.ts'
+import type { StoreReader } from '../definitions/store-reader.ts'
 
 /**
  * Gives one query access to the history, and detects that netq-history has since pruned or dropped data at

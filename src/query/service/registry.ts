@@ -1,6 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import type { builtinQueries } from '../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { tables } from '../../tables/index.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -27,6 +26,7 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { resolveSelector } from '../core/label-selection.ts'
+import type { builtinQueries } from '../definitions/specs.ts'
 import { flowsHandler } from '../flows/handler.ts'
 import { outageCauseHandler } from '../outages/cause-query.ts'
 import { outagesHandler } from '../outages/handler.ts'

@@ -1,4 +1,4 @@
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { ExecutionSlots, RequestQueue } from '../../http/request-queue.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 

@@ -1,6 +1,3 @@
-import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import {
   correctClockSkew,
   evaluateLiveness,
@@ -8,6 +5,7 @@ import {
   isPolled,
 } from '../../network/state/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { DEVICE_STATES } from '../../poller/definitions/device-state.ts'
 import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
 import { ntpTable } from '../../tables/host/ntp.ts'
 import { servicesTable } from '../../tables/host/services.ts'
@@ -42,6 +40,8 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
 
 const TABLES = [ntpTable.name, servicesTable.name]
 const TIME_SERVICES: readonly unknown[] = ['chrony', 'chronyd', 'ntp', 'ntpd', 'ntpsec', 'systemd-timesyncd']

@@ -7,10 +7,9 @@ import {
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../../contracts/events/audit.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import type { ClusterView } from '../../contracts/protocol/local-api.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+} from '../../access/definitions/audit-events.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import type { ClusterView } from '../../base/protocol/local-api.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -26,6 +25,7 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const DEFAULT_RANGE_MS = 86_400_000
 

@@ -1,8 +1,3 @@
-import {
-  builtinQueries,
-  COMPLETION_QUERY,
-  SNAPSHOT_COMPLETION_ARGUMENT,
-} from '../../contracts/queries/specs.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
@@ -14,6 +9,7 @@ import {
   type QueryHandler,
   type QueryParams,
 } from '../core/handler.ts'
+import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../definitions/specs.ts'
 import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 

@@ -1,5 +1,3 @@
-import { builtinQueries } from '../../contracts/queries/specs.ts'
-import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import { indexOtherNames } from '../../network/state/network-state.ts'
 import { PeerResolver } from '../../network/state/peer-resolver.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
@@ -13,6 +11,8 @@ import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-w
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import { createArraySchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
+import type { AgentRecord, StoreReader } from '../definitions/store-reader.ts'
 
 const COLUMNS = defineColumns({ name: 'Neighbor', chassisId: 'Chassis ID', seenOn: 'Seen On' })
 const FIELDS = {

@@ -1,7 +1,5 @@
-import { DEVICE_STATE_LABELS } from '../../contracts/devices/device-state.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
+import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
 import { toHeldDevice } from '../../settings/devices/device-hold.ts'
 import { describeHold } from '../../settings/devices/held-device.ts'
 import { type Device, formatDeviceAddress } from '../../settings/devices/schema.ts'
@@ -20,6 +18,8 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
+import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',

@@ -1,6 +1,5 @@
-import { warningsToJson } from '../../contracts/messages/query-warnings.ts'
-import type { InterfaceCounter } from '../../contracts/protocol/counter-increases.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { warningsToJson } from '../../base/messages/query-warnings.ts'
+import type { InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
 import {
   computeStepRates,
   MAX_SAMPLE_SPACING_MS,
@@ -14,6 +13,7 @@ import { defineQuery, type QueryDataSources, type QueryParams } from '../core/ha
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { planSteps, STEPS_SCHEMA_FIELDS, toStepsJson } from '../core/steps.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
 const isBytes = (counter: InterfaceCounter) => counter.endsWith('_bytes')

@@ -1,7 +1,5 @@
-import { type QueryWarning, warningsToJson } from '../../contracts/messages/query-warnings.ts'
-import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../contracts/protocol/counter-increases.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
 import type { InterfaceCounterDeltas } from '../../stats/store.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -10,6 +8,8 @@ import { defineQuery, type QueryDataSources, type QueryParams } from '../core/ha
 import { parseStatsRange } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { toHeaders, withFormat } from '../core/result-columns.ts'
+import type { ResultColumn } from '../definitions/column-annotations.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
 interface UsageColumn extends ResultColumn {

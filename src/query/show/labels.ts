@@ -1,4 +1,3 @@
-import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { listLabeledNodes, type NodeLabels } from '../../settings/labels/node-labels.ts'
 import { LABEL_SOURCES } from '../../settings/labels/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
@@ -14,6 +13,7 @@ import {
 import { booleanSchema, createEnumSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { selectLabeledHosts } from '../core/label-selection.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',

@@ -1,5 +1,4 @@
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
@@ -11,6 +10,7 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const COLUMNS = defineColumns({
   time: 'When',

@@ -1,5 +1,4 @@
-import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -13,6 +12,7 @@ import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handl
 import { stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 

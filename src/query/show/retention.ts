@@ -1,5 +1,4 @@
-import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { readHostSizes } from '../../history/maintenance/size-retention.ts'
 import { readLosses } from '../../history/storage/lost-changes.ts'
 import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../settings/limits/schema.ts'
@@ -16,6 +15,7 @@ import {
 } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const DAY_MS = 86_400_000
 

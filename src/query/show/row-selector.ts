@@ -1,9 +1,3 @@
-import type {
-  MissingRowsCallback,
-  RowPage,
-  ScanOptions,
-  StoreReader,
-} from '../../contracts/queries/store-reader.ts'
 import {
   formatRowKey,
   type QueryArguments,
@@ -12,6 +6,7 @@ import {
   type TableQuerySpec,
 } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import type { MissingRowsCallback, RowPage, ScanOptions, StoreReader } from '../definitions/store-reader.ts'
 import { estimateRowChars, LowestKeysBuffer, type SelectedRow } from './lowest-keys-buffer.ts'
 
 /** The limit on the rows that one host has in the joined tables. */

@@ -1,7 +1,6 @@
-import { formatRule } from '../../contracts/events/notifications.ts'
-import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
-import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../contracts/events/silence.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { formatRule } from '../../notifier/definitions/notifications.ts'
+import { selectRuleHosts } from '../../notifier/definitions/rule-hosts.ts'
+import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../notifier/definitions/silence.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
@@ -15,6 +14,7 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 const MAX_LISTED_NODES = 3
 

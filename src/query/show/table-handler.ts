@@ -1,4 +1,4 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { applyQueryView, type StoredRow, type Table, type TableQuerySpec } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'

@@ -1,6 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -23,6 +22,7 @@ import {
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { decodeCursor, encodeCursor } from '../core/page-cursor.ts'
 import { createRowRenderer, type RowRenderer } from '../core/result-table.ts'
+import type { StoreReader } from '../definitions/store-reader.ts'
 import { estimateSelectedChars } from './lowest-keys-buffer.ts'
 import { type RowPosition, type RowSelection, RowSelector, type SelectedBatch } from './row-selector.ts'
 

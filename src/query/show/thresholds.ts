@@ -1,6 +1,5 @@
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { buildCoverageWarnings, type RuleCoverage } from '../../settings/thresholds/coverage.ts'
 import { OBJECT_KINDS, type ObjectKind } from '../../settings/thresholds/events.ts'
 import { isSuppressed } from '../../settings/thresholds/schema.ts'
@@ -22,6 +21,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 /** NetQ's ten columns, then ours. */
 const COLUMNS = defineColumns({

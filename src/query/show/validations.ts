@@ -1,6 +1,5 @@
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
@@ -27,6 +26,7 @@ import {
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { builtinQueries } from '../definitions/specs.ts'
 
 /** Servers record their own state under this table name and pseudo-hostname. */
 const CLUSTER_TABLE = 'cluster'

@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { SITE_FAILURES } from '../../settings/sites/failure.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { type ParsedTable, parseTableText } from '../../text/parse/table-text.ts'

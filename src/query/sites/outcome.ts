@@ -1,11 +1,7 @@
-import type { MessageJson } from '../../contracts/messages/catalog.ts'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
-import {
-  isNotFoundWarning,
-  type QueryWarning,
-  queryWarnings,
-} from '../../contracts/messages/query-warnings.ts'
-import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import type { MessageJson } from '../../base/messages/catalog.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { isNotFoundWarning, type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import type { SiteStatus } from '../../settings/sites/failure.ts'
 import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
 import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'

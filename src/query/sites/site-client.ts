@@ -5,8 +5,7 @@ import {
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../contracts/protocol/local-api.ts'
-import { aliveRoute, runQueryRoute } from '../../contracts/queries/routes.ts'
+} from '../../base/protocol/local-api.ts'
 import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { type HttpRequest, sendRequest } from '../../http/client/request.ts'
 import {
@@ -17,6 +16,7 @@ import {
 import type { SiteFailureKind } from '../../settings/sites/failure.ts'
 import type { SiteAccess, SiteServer } from '../../settings/sites/schema.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
+import { aliveRoute, runQueryRoute } from '../definitions/routes.ts'
 import {
   type ByteBudget,
   isFromStaleServer,

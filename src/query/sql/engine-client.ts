@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { ChannelError } from '../../platform/channel/channel.ts'
 import { ChildChannel } from '../../platform/channel/child-channel.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'

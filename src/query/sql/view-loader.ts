@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type Alert, involvesHost } from '../../contracts/alerts/alert.ts'
-import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import type { AgentRecord, RowGroup, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
+import { type Alert, involvesHost } from '../../detect/definitions/alerts/alert.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/agent-liveness.ts'
@@ -27,6 +26,7 @@ import {
   readSelectedHosts,
 } from '../core/handler.ts'
 import { parseStatsRange, readLossWarnings, readStatistics } from '../core/interface-usage.ts'
+import type { AgentRecord, RowGroup, StoreHealth } from '../definitions/store-reader.ts'
 import type { ViewRowSender } from './engine-client.ts'
 import { findPushableConditions } from './pushdown.ts'
 import {

@@ -1,9 +1,9 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../contracts/protocol/topology.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { QueryDataSources } from '../core/handler.ts'
+import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../definitions/topology.ts'
 import { buildTopologyGraph } from './graph.ts'
 import { type AssessedTopology, assessTopology } from './health.ts'
 import {

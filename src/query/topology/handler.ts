@@ -1,12 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import {
-  CABLE_STATES,
-  type FullTopology,
-  type LinkState,
-  type SummarizedTopology,
-  type TopologyLink,
-} from '../../contracts/protocol/topology.ts'
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -14,6 +6,14 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
 import { buildResultJson, createHostFilter, defineQuery } from '../core/handler.ts'
 import { toHeaders } from '../core/result-columns.ts'
+import { builtinQueries } from '../definitions/specs.ts'
+import {
+  CABLE_STATES,
+  type FullTopology,
+  type LinkState,
+  type SummarizedTopology,
+  type TopologyLink,
+} from '../definitions/topology.ts'
 import { formatKnown, formatPercent } from '../samples/sample-query.ts'
 import { TopologyCache, type TopologySnapshot } from './cache.ts'
 import type { AssessedTopology } from './health.ts'

@@ -1,4 +1,11 @@
-import type { Alert, StoredCondition } from '../../contracts/alerts/alert.ts'
+import type { Alert, StoredCondition } from '../../detect/definitions/alerts/alert.ts'
+import { locateLoss } from '../../network/loss/locate.ts'
+import { PlaceIndex } from '../../network/loss/places.ts'
+import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import {
   findWorstState,
   type LinkState,
@@ -7,14 +14,7 @@ import {
   type TopologyLink,
   type TopologyNode,
   type TopologyProblem,
-} from '../../contracts/protocol/topology.ts'
-import { locateLoss } from '../../network/loss/locate.ts'
-import { PlaceIndex } from '../../network/loss/places.ts'
-import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
-import type { StoredRow } from '../../tables/core/table.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
+} from '../definitions/topology.ts'
 import {
   type CabledNode,
   joinKey,

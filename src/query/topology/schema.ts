@@ -1,10 +1,4 @@
-import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
-import {
-  CABLE_STATES,
-  NODE_LEVELS,
-  PROBLEM_SOURCES,
-  SLOW_TOPOLOGY_PARTS,
-} from '../../contracts/protocol/topology.ts'
+import { DEVICE_STATES } from '../../poller/definitions/device-state.ts'
 import {
   booleanSchema,
   createArraySchema,
@@ -20,6 +14,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
+import { CABLE_STATES, NODE_LEVELS, PROBLEM_SOURCES, SLOW_TOPOLOGY_PARTS } from '../definitions/topology.ts'
 
 const describe = (schema: JsonSchema, description: string): JsonSchema => ({ ...schema, description })
 const describeList = (fields: object, titles: Readonly<Record<string, string>>, description: string) =>
@@ -48,7 +43,7 @@ const problems = describe(
 export const NODE_TITLES = { hostname: 'Hostname', problems: 'Node Problem' }
 const percent = withFormat(nullableNumberSchema, 'percent')
 
-/** Describes the types in contracts/protocol/topology.ts. */
+/** Describes the types in query/definitions/topology.ts. */
 export const TOPOLOGY_SCHEMA: ResultSchema = {
   name: 'links',
   columns: defineColumns({

@@ -1,4 +1,4 @@
-import { DEVICE_STATE_LABELS } from '../../contracts/devices/device-state.ts'
+import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
 import {
   findWorstState,
   type GroupLink,
@@ -9,7 +9,7 @@ import {
   type SummarizedTopology,
   type TopologyLink,
   type TopologyNode,
-} from '../../contracts/protocol/topology.ts'
+} from '../definitions/topology.ts'
 import { type AssessedTopology, compareByLoad } from './health.ts'
 
 export const MAX_SUMMARY_LINKS = 5

@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'

@@ -1,5 +1,4 @@
-import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
-import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { BaselineRows } from '../../detect/definitions/baseline.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { addBaseline } from '../../network/expectations/baseline.ts'
 import { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
@@ -15,6 +14,7 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import type { AgentRecord, StoreReader } from '../definitions/store-reader.ts'
 import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
 
 /** The data that a pass asked for but that was not loaded. */

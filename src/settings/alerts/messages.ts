@@ -1,4 +1,4 @@
-import { fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 
 export const alertSettingErrors = withHttpStatus(400, {
   'bad-alert-notifications': fixedMessage(

@@ -1,5 +1,5 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { optionalField, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { optionalField, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import {
   defineDuplicateName,
   defineTooMany,

@@ -1,5 +1,5 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { safeTextSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { safeTextSchema } from '../../base/messages/schemas.ts'
 import { serverFacts } from '../framework/message-forms.ts'
 
 export const auditSyslogErrors = {

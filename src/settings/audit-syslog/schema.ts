@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ipSchema, type SchemaOutput } from '../../contracts/schemas.ts'
+import { ipSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
 
 const MAX_AUDIT_CA_CHARS = 32_000
 

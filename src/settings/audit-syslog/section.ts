@@ -1,7 +1,7 @@
 /** The configuration file does not have this setting, because an API token may apply a file. */
 
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { readAuditState } from '../../store/read/audit-log.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { isUnicastAddress } from '../../text/net/unicast.ts'

@@ -1,4 +1,4 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import {
   defineDuplicateName,
   defineInvalidSetting,

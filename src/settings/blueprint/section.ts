@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
 import {
@@ -13,6 +12,7 @@ import {
   type StoredHash,
   toFieldCall,
 } from '../framework/server/section.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../framework/setting-writes.ts'
 import { parsePtmOptions } from './formats/ptm-options.ts'
 import { findCableNameProblem } from './parse.ts'
 import { createExpectedCable, type ExpectedCable } from './schema.ts'

@@ -1,5 +1,5 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { textListSchema } from '../../base/messages/schemas.ts'
 
 export const clearTextErrors = {
   ...withHttpStatus(400, {

@@ -5,9 +5,9 @@ import {
   replyFromLocalStore,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { ConfigError } from '../../config/yaml-validation.ts'
-import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import type { Logger } from '../../platform/log.ts'
+import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatCustomChecksField, readCustomChecks } from '../../store/settings/read.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

@@ -1,4 +1,4 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type Login, loginSchema } from './credential.ts'
 import { findLoginType, LOGIN_TYPES, type LoginValues } from './login-types.ts'
 

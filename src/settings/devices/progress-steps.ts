@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { defineMessage, fixedMessage } from '../../contracts/messages/catalog.ts'
+import { defineMessage, fixedMessage } from '../../base/messages/catalog.ts'
 import {
   booleanFactSchema,
   numberFactSchema,
@@ -7,7 +7,7 @@ import {
   safeNameSchema,
   safeTextSchema,
   textListSchema,
-} from '../../contracts/schemas.ts'
+} from '../../base/messages/schemas.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 const device = { name: safeNameSchema, address: safeTextSchema }

@@ -1,4 +1,4 @@
-import type { AdminRoute, Zod } from '../../contracts/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { namedRequest } from '../framework/routes.ts'
 

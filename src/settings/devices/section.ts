@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'
+import type { FunctionCall } from '../framework/configuration-edit.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
 import {

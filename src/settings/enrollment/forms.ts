@@ -1,4 +1,4 @@
-import type { AdminAction } from '../../contracts/protocol/console-api.ts'
+import type { AdminAction } from '../../console/definitions/console-api.ts'
 
 /** A form on the console's cluster page. */
 export const APPROVE_AGENT_ACTION: AdminAction = {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import {
   defineDuplicateName,
   defineTooMany,

@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 
 export const addEnrollmentTokenRoute = {
   path: '/v1/enrolment/tokens/add',

@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 
 export const flowLearningSetting = defineScalarSetting({

@@ -1,7 +1,7 @@
 /** The wording that the messages of several settings share. */
 
-import { defineMessage, fixedMessage } from '../../contracts/messages/catalog.ts'
-import { nameListSchema, safeTextSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage } from '../../base/messages/catalog.ts'
+import { nameListSchema, safeTextSchema } from '../../base/messages/schemas.ts'
 
 export const NAME_RULE =
   'must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import type { CommandResult } from '../../contracts/messages/command-results.ts'
-import type { ErrorValue } from '../../contracts/messages/errors.ts'
-import { safeTextSchema } from '../../contracts/schemas.ts'
+import type { CommandResult } from '../../base/messages/command-results.ts'
+import type { ErrorValue } from '../../base/messages/errors.ts'
+import { safeTextSchema } from '../../base/messages/schemas.ts'
 import type { RecordRoutes } from './routes.ts'
 
 export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { changeSetting } from '../../contracts/change-gate/storage.ts'
+import { changeSetting } from '../../detect/definitions/change-gate/storage.ts'
 import { storedSettings } from '../generated/stored-settings.ts'
 import type {
   NamedSettingDefinition,

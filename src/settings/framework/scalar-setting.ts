@@ -1,6 +1,6 @@
-import type { CommandResult } from '../../contracts/messages/command-results.ts'
-import type { ErrorValue } from '../../contracts/messages/errors.ts'
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import type { CommandResult } from '../../base/messages/command-results.ts'
+import type { ErrorValue } from '../../base/messages/errors.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 
 /** The JSON body that stands for a value. */
 type ValueBody = Readonly<Record<string, string | boolean>>

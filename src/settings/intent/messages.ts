@@ -1,5 +1,5 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { numberFactSchema, safeTextSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema } from '../../base/messages/schemas.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 export const intentErrors = withHttpStatus(404, {

@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { readIntent } from '../../store/settings/read.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
@@ -16,6 +15,7 @@ import {
   type StoredHash,
   toRecordCall,
 } from '../framework/server/section.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../framework/setting-writes.ts'
 import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from './schema.ts'
 import { intentRuleSchema, listPortDoubts } from './server/intent-file.ts'
 

@@ -1,4 +1,4 @@
-import { UserError } from '../../contracts/messages/exit-status.ts'
+import { UserError } from '../../base/messages/exit-status.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'

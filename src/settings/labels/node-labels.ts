@@ -1,4 +1,4 @@
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import type { AgentRecord } from '../../query/definitions/store-reader.ts'
 import type { LabeledNode } from '../../text/net/node-selector.ts'
 import {
   assignLabels,

@@ -1,4 +1,4 @@
-import type { AdminRoute, Zod } from '../../contracts/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
 import {
   LABEL_KEY_PATTERN,

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import type { CommandResult } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import type { CommandResult } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
 import type { Labels } from '../../text/net/labels.ts'
+import type { FunctionCall } from '../framework/configuration-edit.ts'
 import {
   EditConflictError,
   type EditContext,

@@ -1,5 +1,5 @@
-import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import {
   createNodeMatcher,

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { numberFactSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import { formatLimitScope, formatLimitUnit, type LimitName, limitNames, toLimitCliName } from './schema.ts'
 
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])

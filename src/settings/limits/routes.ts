@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../contracts/protocol/route.ts'
+import type { AdminRoute } from '../../base/protocol/route.ts'
 
 export const setLimitRoute = {
   path: '/v1/limits/set',

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import type { FunctionCall } from '../framework/configuration-edit.ts'
 import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
 import {
   historyTableNames,

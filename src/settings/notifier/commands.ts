@@ -1,14 +1,14 @@
+import { UserError } from '../../base/messages/exit-status.ts'
+import type { NotifierConfigEdit } from '../../base/protocol/local-api.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
-import { FILTER_RULE_KEYS, SEVERITIES } from '../../contracts/events/notifications.ts'
-import { UserError } from '../../contracts/messages/exit-status.ts'
+import { FILTER_RULE_KEYS, SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import {
   explainRoutingRoute,
   notifierServiceRoute,
   showNotifierRoute,
   testNotifierRoute,
-} from '../../contracts/notifier/routes.ts'
-import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
+} from '../../notifier/definitions/routes.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
 import { parseDuration, parseEndTime } from '../../text/parse/time.ts'

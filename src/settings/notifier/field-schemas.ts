@@ -2,7 +2,7 @@
 
 import type { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
+import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { isHttpUrl } from '../../text/net/http-url.ts'
 import { parseProxyUrl } from '../../text/net/proxy-url.ts'

@@ -1,6 +1,11 @@
 import { z } from 'zod'
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { numberFactSchema, safeNameSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import {
+  numberFactSchema,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from '../../base/messages/schemas.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { nameFacts, serverFacts } from '../framework/message-forms.ts'
 

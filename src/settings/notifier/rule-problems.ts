@@ -1,4 +1,4 @@
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { isLabelSelector } from '../../text/net/node-selector.ts'
 import { convertGlobToRegex } from '../../text/parse/glob.ts'

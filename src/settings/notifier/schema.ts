@@ -1,13 +1,13 @@
 import type { z } from 'zod'
 import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
-import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
 import {
   FILTER_RULE_KEYS,
   type FilterRule,
   type FilterRuleKey,
   SEVERITIES,
-} from '../../contracts/events/notifications.ts'
-import { WEEK_MS } from '../../contracts/events/silence.ts'
+} from '../../notifier/definitions/notifications.ts'
+import { WEEK_MS } from '../../notifier/definitions/silence.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import type { NotifierSection } from '../../config/yaml-validation.ts'
-import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { listReceivers } from '../../notifier/channels/index.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'
 import { isSecretReference } from '../framework/configuration.ts'
+import type { FunctionCall } from '../framework/configuration-edit.ts'
 import {
   type Fields,
   omitEmpty,

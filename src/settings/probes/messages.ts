@@ -1,4 +1,4 @@
-import { fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 
 export const probeErrors = withHttpStatus(400, {
   'bad-probes': fixedMessage('The probes setting must be on or off. Nothing was changed.'),

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { defineUnverifiedRestriction } from '../framework/message-forms.ts'
 import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from './modes.ts'
 

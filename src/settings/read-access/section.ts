@@ -1,3 +1,5 @@
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
   type LocalStoreDeps,
@@ -5,9 +7,7 @@ import {
   type SettingView,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
-import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from './modes.ts'
 

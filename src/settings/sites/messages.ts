@@ -1,5 +1,5 @@
-import { defineMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { safeNameSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { safeNameSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import {
   defineDuplicateName,
   defineTooMany,

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ipSchema } from '../../contracts/schemas.ts'
+import { ipSchema } from '../../base/messages/schemas.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { API_TOKEN_PATTERN } from '../../text/net/api-token.ts'
 import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../text/net/fingerprint.ts'

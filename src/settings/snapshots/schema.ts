@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
 import {

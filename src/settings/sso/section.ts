@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto'
 import { checkProvider } from '../../access/auth/sso/provider.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
 import { parseCertificates } from '../../text/net/certificates.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'

@@ -1,5 +1,5 @@
-import { defineMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { numberFactSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { numberFactSchema, textListSchema } from '../../base/messages/schemas.ts'
 import { defineUnverifiedRestriction } from '../framework/message-forms.ts'
 
 export const storeAccessErrors = withHttpStatus(409, {

@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 
 /** Who may use the data in Redis: any client that knows the key prefix, or only agents that log in. */

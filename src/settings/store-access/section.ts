@@ -1,3 +1,5 @@
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
@@ -6,9 +8,7 @@ import {
   type SettingView,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
-import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'

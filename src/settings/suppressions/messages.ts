@@ -1,5 +1,5 @@
-import { defineMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { safeTextSchema } from '../../contracts/schemas.ts'
+import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { safeTextSchema } from '../../base/messages/schemas.ts'
 import {
   defineDuplicateName,
   defineInvalidSetting,

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import { checkNames, toWireCheckName } from '../../contracts/queries/check-specs.ts'
+import { checkNames, toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 import { formatIsoSeconds, parseIsoTime } from '../../text/parse/time.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'

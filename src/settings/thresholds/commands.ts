@@ -1,5 +1,5 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'

@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import type { RouteInput } from '../../contracts/protocol/route.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { RouteInput } from '../../base/protocol/route.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isNodePattern } from '../../text/net/node-selector.ts'
 import { approximateRegex } from '../../text/parse/glob-suggestions.ts'

@@ -1,12 +1,12 @@
 /** Converts samples and table rows to the values that threshold rules compare. */
 
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../contracts/protocol/counter-increases.ts'
-import { findInterfaceIncrease, type MisreadDetector } from '../../contracts/protocol/misread-counters.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
+import { findInterfaceIncrease, type MisreadDetector } from '../../stats/definitions/misread-counters.ts'
 import {
   createLaneLister,
   LASER_QUANTITIES,
   MAX_DARK_LANE_VALUE,
-} from '../../contracts/protocol/optics-lanes.ts'
+} from '../../stats/definitions/optics-lanes.ts'
 import {
   computeUtilizationPercent,
   type DiskSample,
@@ -18,7 +18,7 @@ import {
   SAMPLE_INTERVALS_MS,
   type Sample,
   type SampleData,
-} from '../../contracts/protocol/samples.ts'
+} from '../../stats/definitions/samples.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'

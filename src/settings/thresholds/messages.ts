@@ -1,5 +1,5 @@
-import { defineMessage, fixedMessage, withHttpStatus } from '../../contracts/messages/catalog.ts'
-import { numberFactSchema, safeTextSchema, textListSchema } from '../../contracts/schemas.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { nameFacts } from '../framework/message-forms.ts'
 

@@ -1,5 +1,5 @@
-import { SEVERITIES } from '../../contracts/events/notifications.ts'
-import type { AdminRoute, Zod } from '../../contracts/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { namedRequest } from '../framework/routes.ts'
 
 export const MAX_RULE_CHANNELS = 20

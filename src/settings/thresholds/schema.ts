@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
+import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import {
   MAX_CREATION_LEAD_MS,

@@ -1,5 +1,5 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { toWireCheckName } from '../../contracts/queries/check-specs.ts'
+import { toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
 import { validationRoutes } from './routes.ts'

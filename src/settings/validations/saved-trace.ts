@@ -1,4 +1,4 @@
-import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { builtinQueries } from '../../query/definitions/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { normalizeIp } from '../../text/net/ip.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { commandResults } from '../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
-import { checkNames } from '../../contracts/queries/check-specs.ts'
+import { commandResults } from '../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { checkNames } from '../../query/definitions/check-specs.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import { checkNames, toWireCheckName } from '../../contracts/queries/check-specs.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
+import { checkNames, toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { parseDuration } from '../../text/parse/time.ts'

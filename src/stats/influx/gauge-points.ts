@@ -1,6 +1,6 @@
-import { createLaneLister } from '../../contracts/protocol/optics-lanes.ts'
-import { MAX_POINT_CHARS } from '../../contracts/protocol/peer.ts'
-import type { OpticsQuantity, SampleData } from '../../contracts/protocol/samples.ts'
+import { MAX_POINT_CHARS } from '../../cluster/definitions/peer.ts'
+import { createLaneLister } from '../definitions/optics-lanes.ts'
+import type { OpticsQuantity, SampleData } from '../definitions/samples.ts'
 import type { HostGaugeSample } from '../gauge-store.ts'
 import { encodeTagValue } from './line-protocol.ts'
 

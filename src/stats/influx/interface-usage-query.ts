@@ -3,8 +3,8 @@ import {
   INTERFACE_COUNTERS,
   mapCounters,
   sumCounterIncreases,
-} from '../../contracts/protocol/counter-increases.ts'
-import { dropMisreadSamples } from '../../contracts/protocol/misread-counters.ts'
+} from '../definitions/counter-increases.ts'
+import { dropMisreadSamples } from '../definitions/misread-counters.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'

@@ -1,6 +1,6 @@
-import { INTERFACE_COUNTERS } from '../../contracts/protocol/counter-increases.ts'
-import type { StatsStreamEntry } from '../../contracts/protocol/samples.ts'
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
+import { INTERFACE_COUNTERS } from '../definitions/counter-increases.ts'
+import type { StatsStreamEntry } from '../definitions/samples.ts'
 import type { GaugeStore } from '../gauge-store.ts'
 import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries, StatsCheckpoint, StatsStore } from '../store.ts'

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DataDamage } from '../../contracts/cluster/data-version.ts'
+import type { DataDamage } from '../../cluster/definitions/data-version.ts'
 import { listDirectory, openUntrustedFile, useAndClose } from '../../platform/files.ts'
 import {
   AOF_MANIFEST,

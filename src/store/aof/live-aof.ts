@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fdatasync, fstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { DataVersion } from '../../contracts/cluster/data-version.ts'
+import type { DataVersion } from '../../cluster/definitions/data-version.ts'
 import { openUntrustedFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { AofFlushError } from './flush-error.ts'

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { AGENT_USER_PREFIX } from '../../contracts/protocol/agent-login.ts'
+import { AGENT_USER_PREFIX } from '../../access/definitions/agent-login.ts'
 import { stripBrackets } from '../../text/net/endpoint.ts'
 
 /** One entry of CLIENT LIST, from Redis or Sentinel. */

@@ -1,6 +1,5 @@
 import type { Redis } from 'ioredis'
-import { MAX_DOCUMENT_BYTES } from '../../contracts/protocol/samples.ts'
-import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import {
@@ -10,6 +9,7 @@ import {
 } from '../../settings/framework/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 import { LIMIT_DEFINITIONS } from '../../settings/limits/schema.ts'
+import { MAX_DOCUMENT_BYTES } from '../../stats/definitions/samples.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { type LuaFunctionReply, luaFunctionReplySchema } from '../../contracts/protocol/redis-replies.ts'
-import { validateWithSchema } from '../../contracts/schemas.ts'
+import { validateWithSchema } from '../../base/messages/schemas.ts'
+import { type LuaFunctionReply, luaFunctionReplySchema } from '../../base/protocol/redis-replies.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 

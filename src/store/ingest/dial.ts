@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { succeeds } from '../../attempt.ts'
-import { REDIS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
+import { REDIS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
@@ -29,7 +29,7 @@ export interface DialOptions {
   readonly vrf?: string
   /** The source address; chosen by the system if omitted. */
   readonly localAddress?: string
-  /** Identifies the agent to the rate limiter (contracts/protocol/connection-name.ts). */
+  /** Identifies the agent to the rate limiter (base/protocol/connection-name.ts). */
   readonly name?: string
 }
 

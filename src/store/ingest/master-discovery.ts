@@ -1,5 +1,5 @@
-import { masterAddressReplySchema } from '../../contracts/protocol/redis-replies.ts'
-import { validateWithSchema } from '../../contracts/schemas.ts'
+import { validateWithSchema } from '../../base/messages/schemas.ts'
+import { masterAddressReplySchema } from '../../base/protocol/redis-replies.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { isAccessDenied } from '../client/connection.ts'

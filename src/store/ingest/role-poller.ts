@@ -1,5 +1,5 @@
-import { redisRoleReplySchema } from '../../contracts/protocol/redis-replies.ts'
-import { validateWithSchema } from '../../contracts/schemas.ts'
+import { validateWithSchema } from '../../base/messages/schemas.ts'
+import { redisRoleReplySchema } from '../../base/protocol/redis-replies.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { isAccessDenied } from '../client/connection.ts'
 import type { ServerConnectionPool } from './server-connections.ts'

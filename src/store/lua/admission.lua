@@ -4,7 +4,7 @@
 -- Assumed for agents that do not report their heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
 -- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
--- been silent for at least this long (contracts/protocol/heartbeat-timing.ts).
+-- been silent for at least this long (base/protocol/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
 -- retried for a minute can be evicted, and it expires after ten (settings/enrollment/schema.ts). Agents
@@ -13,10 +13,10 @@ local MIN_SILENCE_MS = 90000
 -- even a rejected one).
 local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
 local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
--- The owner of a polled device's hostname (contracts/devices/poll-status.ts). No digest starts with it.
+-- The owner of a polled device's hostname (poller/definitions/poll-status.ts). No digest starts with it.
 local POLLED_OWNER = 'polled'
 
--- Returns the silence in ms after which an agent counts as dead (contracts/protocol/heartbeat-timing.ts).
+-- Returns the silence in ms after which an agent counts as dead (base/protocol/heartbeat-timing.ts).
 local function silence_threshold(heartbeat)
   return max(MIN_SILENCE_MS, 3 * (heartbeat or DEFAULT_HEARTBEAT_MS))
 end

@@ -41,7 +41,7 @@ end
 
 -- Builds the reply to a hello or heartbeat. It includes the certificate pins set by netq_vouch (which an
 -- agent trusts only over TLS from a pinned server), the IDs of the clusters that this store belonged to
--- before, and the protocol version (contracts/protocol/version.ts).
+-- before, and the protocol version (base/protocol/version.ts).
 local function build_full_reply(last_seq, cluster)
   local reply = build_reply('OK', last_seq, cluster)
   reply[6] = cluster[4] or ''
@@ -161,14 +161,14 @@ local function heartbeat_interval(info)
   return floor(min(MAX_HEARTBEAT_MS, max(MIN_HEARTBEAT_MS, type(value) == 'number' and value or DEFAULT_HEARTBEAT_MS)))
 end
 
--- Returns a host's probe assignment (contracts/protocol/probe-assignment.ts), or '' if it has this version.
+-- Returns a host's probe assignment (agent/definitions/probe-assignment.ts), or '' if it has this version.
 local function read_probe_assignment(host, version, cluster)
   local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
   local text = is_off and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
   return match(text, '^%S+') == version and '' or text
 end
 
--- Returns the monitored addresses (contracts/protocol/monitored-addresses.ts), or '' for this version.
+-- Returns the monitored addresses (agent/definitions/monitored-addresses.ts), or '' for this version.
 local function read_monitored_addresses(version)
   local fields = call('HMGET', CONTROL .. 'cluster', 'passive-loss', 'addresses-version')
   local current = fields[1] == 'off' and 'off' or fields[2] or 'none'
@@ -179,7 +179,7 @@ end
 
 -- netq_beat host session agent-time info [probe-version address [addresses-version]]
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
--- (AgentReportedInfo in contracts/queries/store-reader.ts). Returns the same reply as netq_hello. An agent
+-- (AgentReportedInfo in query/definitions/store-reader.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
 -- addresses, for an agent that has sent their version.

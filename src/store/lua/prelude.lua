@@ -84,14 +84,14 @@
 | CONTROL baseline         | HASH   | revision <row key>    | what is expected to work, as JSON (netq_baseline)
 | CONTROL alerting         | HASH   | revision next-id      | the alert engine's checkpoint (netq_alerts)
 |                          |        | cursor status         | its position in the log, and its status as JSON
-|                          |        | duty                  | who evaluates alerts (contracts/alerts/duties.ts)
+|                          |        | duty                  | who evaluates alerts (detect/definitions/alerts/duties.ts)
 |                          |        | pulse <ip>            | changes while that server's notifier holds a duty
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
 | CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
 |                          |        | <integration> backlog | what it still has to send before that, as JSON
-|                          |        | <integration> duty    | who delivers to it (contracts/alerts/duties.ts)
-| CONTROL notifications    | STREAM | n                     | a delivery record (contracts/events/notifications.ts)
-| CONTROL audit:<category> | STREAM | e                     | an audit entry (contracts/events/audit.ts)
+|                          |        | <integration> duty    | who delivers to it (detect/definitions/alerts/duties.ts)
+| CONTROL notifications    | STREAM | n                     | a delivery record (notifier/definitions/notifications.ts)
+| CONTROL audit:<category> | STREAM | e                     | an audit entry (access/definitions/audit-events.ts)
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
 | CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
 |                          |        | cursor:<category>     | the last entry that was forwarded
@@ -119,7 +119,7 @@
 | CONTROL intent           | HASH   | rules                 | the declared intent (settings/intent/schema.ts)
 | CONTROL labels           | HASH   | revision text         | the nodes' labels (settings/labels/schema.ts)
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
-| CONTROL probes           | HASH   | <host>                | its assignment (contracts/protocol/probe-assignment.ts)
+| CONTROL probes           | HASH   | <host>                | its assignment (agent/definitions/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
 | CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"

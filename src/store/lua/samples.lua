@@ -1,4 +1,4 @@
--- Each host's latest samples (contracts/protocol/samples.ts), read by store/read/latest-samples.ts.
+-- Each host's latest samples (stats/definitions/samples.ts), read by store/read/latest-samples.ts.
 --
 -- DATA samples:<host>  HASH  <kind>           "<time> <JSON>"; for interfaces "<time> <stream entry ID>..."
 --                            <kind>:time      that time alone, so that readers can poll for changes
@@ -9,7 +9,7 @@ local samples_key, clamp_sample_time, index_interface_sample
 -- The block keeps the other locals out of the library's chunk, for which Lua allows only 200.
 do
 local MAX_DOCUMENT_BYTES = { @DOCUMENT_BYTES@ }
--- An agent splits a sample into batches of this many interfaces (contracts/protocol/batch.ts).
+-- An agent splits a sample into batches of this many interfaces (base/protocol/batch.ts).
 local INTERFACES_PER_BATCH, MAX_SAMPLE_PARTS, MAX_PART_DELAY_MS = 500, 4, 1000
 -- The checkpoint replaces the baseline at this age, so the baseline is 2.5 to 5 minutes old.
 local CHECKPOINT_AGE_MS = 150000

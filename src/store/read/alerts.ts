@@ -6,8 +6,8 @@ import {
   type AlertMember,
   type StoredAlert,
   withAcknowledgment,
-} from '../../contracts/alerts/alert.ts'
-import { upgradeCondition } from '../../contracts/alerts/earlier-releases.ts'
+} from '../../detect/definitions/alerts/alert.ts'
+import { upgradeCondition } from '../../detect/definitions/alerts/earlier-releases.ts'
 import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'

@@ -1,4 +1,8 @@
-import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../contracts/events/audit.ts'
+import {
+  AUDIT_CATEGORIES,
+  type AuditCategory,
+  type AuditEntry,
+} from '../../access/definitions/audit-events.ts'
 import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import { type LimitOverrides, resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'

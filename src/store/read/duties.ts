@@ -3,7 +3,7 @@ import {
   type DutyRecord,
   type DutyStatus,
   dutyRecordSchema,
-} from '../../contracts/alerts/duties.ts'
+} from '../../detect/definitions/alerts/duties.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { RedisInfo } from '../client/redis-info.ts'

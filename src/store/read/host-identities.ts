@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSIONS, resolveProtocolVersion } from '../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS, resolveProtocolVersion } from '../../base/protocol/version.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { runPipelined } from './table-scan.ts'

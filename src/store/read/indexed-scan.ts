@@ -1,4 +1,4 @@
-import type { ScanOptions } from '../../contracts/queries/store-reader.ts'
+import type { ScanOptions } from '../../query/definitions/store-reader.ts'
 import { copyText, memoizeOrderedText } from '../../text/text-cache.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { IndexSource } from './key-index.ts'

@@ -1,8 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { computeHeartbeatTimeoutMs } from '../../contracts/protocol/heartbeat-timing.ts'
-import { MisreadDetector } from '../../contracts/protocol/misread-counters.ts'
-import { isSampleStale } from '../../contracts/protocol/samples.ts'
-import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import { computeHeartbeatTimeoutMs } from '../../base/protocol/heartbeat-timing.ts'
+import type { AgentRecord } from '../../query/definitions/store-reader.ts'
 import type { MeasurementFeed, SampleFeed, TableFeed } from '../../settings/thresholds/events.ts'
 import {
   type HostMeasurements,
@@ -16,6 +14,8 @@ import {
   measureSensorStates,
   measureSensors,
 } from '../../settings/thresholds/measurements.ts'
+import { MisreadDetector } from '../../stats/definitions/misread-counters.ts'
+import { isSampleStale } from '../../stats/definitions/samples.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

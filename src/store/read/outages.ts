@@ -1,4 +1,4 @@
-import { OUTAGE_SERIES, type OutageState, parseOutageRows } from '../../contracts/outages/outage.ts'
+import { OUTAGE_SERIES, type OutageState, parseOutageRows } from '../../detect/definitions/outages/outage.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readAlertingStatus, scanObserved } from './alerts.ts'
 

@@ -1,11 +1,12 @@
-import { pollStatusSchema } from '../../contracts/devices/poll-status.ts'
-import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
-import { listSilenceEntries, type Silence, toSilence } from '../../contracts/events/silence.ts'
-import { parseQuotaReason } from '../../contracts/messages/quota-reasons.ts'
-import { BASELINE_REVISION_KEY, type BaselineRows } from '../../contracts/protocol/baseline.ts'
-import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
-import { parseReportedLosses } from '../../contracts/protocol/lost-changes.ts'
-import { resolveProtocolVersion } from '../../contracts/protocol/version.ts'
+import { parseQuotaReason } from '../../base/messages/quota-reasons.ts'
+import { nameListSchema } from '../../base/messages/schemas.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
+import { parseReportedLosses } from '../../base/protocol/lost-changes.ts'
+import { resolveProtocolVersion } from '../../base/protocol/version.ts'
+import { BASELINE_REVISION_KEY, type BaselineRows } from '../../detect/definitions/baseline.ts'
+import type { DeliveryRecord } from '../../notifier/definitions/notifications.ts'
+import { listSilenceEntries, type Silence, toSilence } from '../../notifier/definitions/silence.ts'
+import { pollStatusSchema } from '../../poller/definitions/poll-status.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -16,8 +17,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../contracts/queries/store-reader.ts'
-import { nameListSchema } from '../../contracts/schemas.ts'
+} from '../../query/definitions/store-reader.ts'
 import type { PendingAgent } from '../../settings/enrollment/schema.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'

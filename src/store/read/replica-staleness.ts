@@ -1,7 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
-import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../contracts/protocol/heartbeat-timing.ts'
-import { type ChangeLoss, OPEN_LOSS_END } from '../../contracts/protocol/lost-changes.ts'
-import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../base/protocol/heartbeat-timing.ts'
+import { type ChangeLoss, OPEN_LOSS_END } from '../../base/protocol/lost-changes.ts'
+import type { StoreHealth } from '../../query/definitions/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 

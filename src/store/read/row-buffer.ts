@@ -1,5 +1,5 @@
-import type { StoredRowText } from '../../contracts/protocol/batch.ts'
-import type { MissingRowsCallback } from '../../contracts/queries/store-reader.ts'
+import type { StoredRowText } from '../../base/protocol/batch.ts'
+import type { MissingRowsCallback } from '../../query/definitions/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseStoredRow } from './stored-row.ts'
 

@@ -1,5 +1,5 @@
-import type { StoredRowText } from '../../contracts/protocol/batch.ts'
-import type { RowPage, ScanOptions } from '../../contracts/queries/store-reader.ts'
+import type { StoredRowText } from '../../base/protocol/batch.ts'
+import type { RowPage, ScanOptions } from '../../query/definitions/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseRow, parseStoredRow } from './stored-row.ts'
 

@@ -1,10 +1,10 @@
-import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import {
   parseInterfaceSamples,
   parseStatsEntry,
   SAMPLE_INTERVALS_MS,
   type SampleKind,
-} from '../../contracts/protocol/samples.ts'
+} from '../../stats/definitions/samples.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { AdaptivePageSize } from '../client/paging.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

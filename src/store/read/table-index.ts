@@ -1,4 +1,4 @@
-import type { RowGroup } from '../../contracts/queries/store-reader.ts'
+import type { RowGroup } from '../../query/definitions/store-reader.ts'
 import { type FieldValue, getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
 import { copyText, memoizeOrderedText } from '../../text/text-cache.ts'
 import { createRowParsers } from './row-cache.ts'

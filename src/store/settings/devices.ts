@@ -1,4 +1,4 @@
-import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
+import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { Credential } from '../../settings/devices/credential.ts'
 import { type Profiles, storedProfileSchema } from '../../settings/devices/profile.ts'
 import type { Device } from '../../settings/devices/schema.ts'

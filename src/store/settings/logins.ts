@@ -1,5 +1,5 @@
-import { formatServerHost } from '../../contracts/cluster/server-host.ts'
-import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
+import type { LoginEdit, LoginEditResult } from '../../access/definitions/agent-login.ts'
+import { formatServerHost } from '../../cluster/definitions/server-host.ts'
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import { storeAccessSetting } from '../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'

@@ -1,4 +1,4 @@
-import { VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import { enrollmentSetting } from '../../settings/enrollment/schema.ts'

@@ -1,22 +1,22 @@
 import type { Redis } from 'ioredis'
-import { MAX_AUDIT_ENTRIES } from '../../contracts/events/audit.ts'
-import { isMissingFunction } from '../../contracts/messages/write-errors.ts'
-import { acknowledgmentOutcomeSchema } from '../../contracts/protocol/alert-acknowledgment.ts'
-import type { SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
-import { deviceEditResultSchema } from '../../contracts/protocol/device-edits.ts'
-import type {
-  SettingEdit,
-  SettingEditOutcome,
-  SettingKind,
-  SettingWriteResult,
-} from '../../contracts/protocol/setting-writes.ts'
+import type { SpooledAuditEntry } from '../../access/definitions/audit.ts'
+import { MAX_AUDIT_ENTRIES } from '../../access/definitions/audit-events.ts'
+import { isMissingFunction } from '../../base/messages/write-errors.ts'
+import { acknowledgmentOutcomeSchema } from '../../detect/definitions/alerts/acknowledgment.ts'
 import { MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
+import { deviceEditResultSchema } from '../../settings/devices/device-edits.ts'
 import { MAX_DEVICES } from '../../settings/devices/schema.ts'
 import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import type { NamedSettingRecord } from '../../settings/framework/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
 import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
+import type {
+  SettingEdit,
+  SettingEditOutcome,
+  SettingKind,
+  SettingWriteResult,
+} from '../../settings/framework/setting-writes.ts'
 import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'

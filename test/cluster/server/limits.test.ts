@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { AgentStatusFile } from '../../../src/contracts/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/base/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'

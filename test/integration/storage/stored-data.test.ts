@@ -10,6 +10,7 @@ import { readProberState } from '../../../src/agent/probe/state-file.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { Notifier } from '../../../src/app/notifier.ts'
+import { parseStoredRowText } from '../../../src/base/protocol/batch.ts'
 import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import { parseIdentityFile } from '../../../src/cluster/backup/encryption.ts'
 import { stageHistoryRestore } from '../../../src/cluster/backup/history-restore-staging.ts'
@@ -25,7 +26,6 @@ import {
   readServiceSecrets,
   writeSecrets,
 } from '../../../src/config/secrets.ts'
-import { parseStoredRowText } from '../../../src/contracts/protocol/batch.ts'
 import { applyIncrementalBackup } from '../../../src/history/backup/full-and-incremental.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { batchLineEncoders } from '../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import type { HistoryDb } from '../../../src/history/storage/history-db.ts'

@@ -1,7 +1,9 @@
-import type { PollStatus } from '../../../src/contracts/devices/poll-status.ts'
-import { serverStatuses } from '../../../src/contracts/messages/server-status.ts'
-import type { BaselineRows } from '../../../src/contracts/protocol/baseline.ts'
-import type { ClusterView, QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
+import { serverStatuses } from '../../../src/base/messages/server-status.ts'
+import type { ClusterView, QueryRequest } from '../../../src/base/protocol/local-api.ts'
+import type { BaselineRows } from '../../../src/detect/definitions/baseline.ts'
+import type { PollStatus } from '../../../src/poller/definitions/poll-status.ts'
+import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -11,9 +13,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/contracts/queries/store-reader.ts'
-import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
-import { LocalHistory } from '../../../src/query/core/time-range.ts'
+} from '../../../src/query/definitions/store-reader.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import type { PendingAgent } from '../../../src/settings/enrollment/schema.ts'
 import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { Random } from '../../../lab/faults/random.ts'
-import type { ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../../src/base/protocol/batch.ts'
 import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { runChecks } from '../../../src/query/checks/run.ts'

@@ -1,4 +1,8 @@
-import type { AlertingStatus, StoredAlert, StoredCondition } from '../../../src/contracts/alerts/alert.ts'
+import type {
+  AlertingStatus,
+  StoredAlert,
+  StoredCondition,
+} from '../../../src/detect/definitions/alerts/alert.ts'
 
 export const createCondition = (since: number, fields: Partial<StoredCondition> = {}): StoredCondition => ({
   key: 'bgp leaf01 swp51',

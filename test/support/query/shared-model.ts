@@ -1,4 +1,4 @@
-import { batchLineEncoders, type ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../src/base/protocol/batch.ts'
 import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
 import { ModelLease, ModelTurns } from '../../../src/detect/monitor/model-turns.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'

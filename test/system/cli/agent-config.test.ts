@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import type { AgentStatusFile } from '../../../src/contracts/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/base/protocol/local-api.ts'
 import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vit
 import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn } from '../../../lab/util/browser.ts'
-import { CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
 import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/platform/native/pam.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'

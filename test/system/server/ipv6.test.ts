@@ -14,7 +14,7 @@ import {
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
 import { BUNDLE_DIR, createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { skip } from '../../setup/skip.ts'

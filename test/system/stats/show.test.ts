@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { queryWarnings } from '../../../src/contracts/messages/query-warnings.ts'
+import { queryWarnings } from '../../../src/base/messages/query-warnings.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { expireAuditEntries } from '../../../src/access/audit/retention.ts'
+import { batchLineEncoders, getEntryTime, parseLogEntry } from '../../../src/base/protocol/batch.ts'
 import { readMasterChanges } from '../../../src/cluster/control/observe/failover-history.ts'
-import { batchLineEncoders, getEntryTime, parseLogEntry } from '../../../src/contracts/protocol/batch.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
 import { parseStoredRole } from '../../../src/store/client/keys.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkNames } from '../../../src/contracts/queries/check-specs.ts'
+import { checkNames } from '../../../src/query/definitions/check-specs.ts'
 import { EVENT_TYPES } from '../../../src/tables/core/table.ts'
 import { findConditionCheck, listAlertLinks } from '../../../web/pages/alerts/alert-links.ts'
 import { createAlert, createCondition } from '../../support/api-alerts.ts'

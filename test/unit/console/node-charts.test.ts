@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { SAMPLE_INTERVALS_MS } from '../../../src/contracts/protocol/samples.ts'
+import { SAMPLE_INTERVALS_MS } from '../../../src/stats/definitions/samples.ts'
 import { findBusiestPort, listPorts, type PortRows } from '../../../web/pages/node/ports.ts'
 import {
   buildChartData,

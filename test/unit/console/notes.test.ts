@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type QueryWarning, queryWarnings } from '../../../src/contracts/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../../src/base/messages/query-warnings.ts'
 import { type ApiNote, listNoteTexts, toMessages } from '../../../web/lib/notes.ts'
 
 const { create } = queryWarnings

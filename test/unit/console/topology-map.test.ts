@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
-import type { NodeGroup, TopologyLink } from '../../../src/contracts/protocol/topology.ts'
+import type { NodeGroup, TopologyLink } from '../../../src/query/definitions/topology.ts'
 import { routeLinks } from '../../../web/pages/topology/curves.ts'
 import { toGraph } from '../../../web/pages/topology/graph.ts'
 import { type Area, layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'

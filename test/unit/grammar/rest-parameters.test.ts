@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
-import { listQuerySpecs } from '../../../src/contracts/queries/specs.ts'
 import { deriveRestParameters } from '../../../src/grammar/rest-parameters.ts'
+import { listQuerySpecs } from '../../../src/query/definitions/specs.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const lines = new Map(listQuerySpecs(tables).map((line) => [line.name, line]))

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { changeToEvent } from '../../../src/contracts/events/events.ts'
-import { MASTER_CHANGE_CAUSES } from '../../../src/contracts/messages/failover-causes.ts'
-import { decodeServerStatus } from '../../../src/contracts/messages/server-status.ts'
-import type { ClusterView } from '../../../src/contracts/protocol/local-api.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../src/base/messages/failover-causes.ts'
+import { decodeServerStatus } from '../../../src/base/messages/server-status.ts'
+import type { ClusterView } from '../../../src/base/protocol/local-api.ts'
+import { changeToEvent } from '../../../src/detect/definitions/events/events.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import {
   type ObservedClusterState,

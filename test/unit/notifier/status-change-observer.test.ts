@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { changeToEvent } from '../../../src/contracts/events/events.ts'
-import { decodeServerStatus } from '../../../src/contracts/messages/server-status.ts'
-import type { ClusterView } from '../../../src/contracts/protocol/local-api.ts'
-import { FPING_TOO_OLD } from '../../../src/contracts/protocol/missing-tools.ts'
+import { FPING_TOO_OLD } from '../../../src/agent/definitions/missing-tools.ts'
+import { decodeServerStatus } from '../../../src/base/messages/server-status.ts'
+import type { ClusterView } from '../../../src/base/protocol/local-api.ts'
+import { changeToEvent } from '../../../src/detect/definitions/events/events.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
-import { clusterChangeToEvent } from '../../../src/contracts/events/system-events.ts'
+import { clusterChangeToEvent } from '../../../src/detect/definitions/events/system-events.ts'
 import { toValidationQuery } from '../../../src/notifier/validation-queries.ts'
 import { validationSetting } from '../../../src/settings/validations/schema.ts'
 import { tables } from '../../../src/tables/index.ts'

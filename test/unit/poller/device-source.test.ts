@@ -5,9 +5,9 @@ import {
   LoginRefusedError,
   LoginWithheldError,
 } from '../../../src/collect/driver.ts'
-import { AWAITING_FIRST_POLL } from '../../../src/contracts/devices/poll-status.ts'
 import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
 import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
+import { AWAITING_FIRST_POLL } from '../../../src/poller/definitions/poll-status.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
 import { DeviceTables } from '../../../src/poller/device-tables.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Clos } from '../../../bench/clos.ts'
-import type { Alert, StoredCondition } from '../../../src/contracts/alerts/alert.ts'
+import type { Alert, StoredCondition } from '../../../src/detect/definitions/alerts/alert.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { MAX_ASSESSMENT_MS } from '../../../src/query/checks/impact-assessment.ts'

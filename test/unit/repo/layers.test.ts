@@ -262,8 +262,7 @@ describe('single responsibility', () => {
 
   it('the message catalogs do not import the wire protocols', () => {
     const upward = imports.filter(
-      ({ from, to }) =>
-        from.startsWith('src/contracts/messages/') && to.startsWith('src/contracts/protocol/'),
+      ({ from, to }) => from.startsWith('src/base/messages/') && to.startsWith('src/base/protocol/'),
     )
     expect(upward.map(({ where }) => where)).toEqual([])
   })

@@ -1,9 +1,9 @@
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/console/definitions/console-api.ts'
 import type {
   FieldAnnotations,
   ListAnnotations,
   ResultColumn,
-} from '../../../src/contracts/protocol/column-annotations.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/contracts/protocol/console-api.ts'
+} from '../../../src/query/definitions/column-annotations.ts'
 import { getDisplayValue } from '../display-value.ts'
 import { humanizeField, rewordTitle } from './labels.ts'
 

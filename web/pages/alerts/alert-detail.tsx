@@ -8,9 +8,9 @@ import {
   isOutdated,
   isSevere,
   listDoubts,
-} from '../../../src/contracts/alerts/api-alerts.ts'
-import { formatWaits } from '../../../src/contracts/alerts/waits.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { formatWaits } from '../../../src/detect/definitions/alerts/waits.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'

@@ -1,4 +1,8 @@
-import { type ApiAlert, type ApiCondition, isAboutNode } from '../../../src/contracts/alerts/api-alerts.ts'
+import {
+  type ApiAlert,
+  type ApiCondition,
+  isAboutNode,
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 
 /** The change behind an alert precedes it by up to a poll of the agent and a round of checks. */

@@ -1,4 +1,4 @@
-import { type ApiAlert, isOpen, isSevere } from '../../../src/contracts/alerts/api-alerts.ts'
+import { type ApiAlert, isOpen, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'

@@ -4,7 +4,7 @@ import {
   isFullyEvaluated,
   isOpen,
   isOutdated,
-} from '../../../src/contracts/alerts/api-alerts.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'

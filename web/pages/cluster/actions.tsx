@@ -1,10 +1,10 @@
+import { isSsoUser } from '../../../src/access/definitions/roles.ts'
 import type {
   AdminAction,
   ConsoleClusterStatus,
   ConsoleServerStatus,
   ConsoleSession,
-} from '../../../src/contracts/protocol/console-api.ts'
-import { isSsoUser } from '../../../src/contracts/protocol/roles.ts'
+} from '../../../src/console/definitions/console-api.ts'
 import { APPROVE_AGENT_ACTION } from '../../../src/settings/enrollment/forms.ts'
 import { TEST_CHANNEL_ACTION } from '../../../src/settings/notifier/forms.ts'
 import { WarningBanner } from '../../components/common.tsx'

@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks'
-import { consoleClusterRoute } from '../../../src/contracts/console/routes.ts'
-import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
+import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
+import { consoleClusterRoute } from '../../../src/console/definitions/routes.ts'
 import { rememberPeerServers, type StatusLevel } from '../../components/common.tsx'
 import { type PollState, usePolling } from '../../lib/api.ts'
 

@@ -2,9 +2,9 @@ import { useRef, useState } from 'preact/hooks'
 import type {
   ConsoleClusterStatus,
   ConsoleServerStatus,
-} from '../../../src/contracts/protocol/console-api.ts'
-import { type AdminAction, CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/console/definitions/console-api.ts'
+import { type AdminAction, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { formatEndpoint } from '../../../src/text/net/endpoint.ts'

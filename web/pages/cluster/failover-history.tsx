@@ -1,6 +1,6 @@
 import { useCallback } from 'preact/hooks'
-import { consoleMasterChangesRoute } from '../../../src/contracts/console/routes.ts'
-import type { ConsoleMasterChanges } from '../../../src/contracts/protocol/console-api.ts'
+import type { ConsoleMasterChanges } from '../../../src/console/definitions/console-api.ts'
+import { consoleMasterChangesRoute } from '../../../src/console/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { WarningBanner } from '../../components/common.tsx'

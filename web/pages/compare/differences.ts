@@ -1,6 +1,6 @@
 /** Sorts the rows of the `diff` query into sections, and folds those that are noise. */
 
-import { isAgingEntry, isDynamicRoute } from '../../../src/contracts/queries/routine-changes.ts'
+import { isAgingEntry, isDynamicRoute } from '../../../src/query/definitions/routine-changes.ts'
 import { subtractList } from '../../../src/text/parse/subtract-list.ts'
 import { isDate } from '../../lib/table/value-text.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from '../../lib/time-text.ts'

@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchState, useFetch } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/text/net/typed-address.ts'
 import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'

@@ -1,4 +1,4 @@
-import { DEVICE_STATE_LABELS, type DeviceState } from '../../../src/contracts/devices/device-state.ts'
+import { DEVICE_STATE_LABELS, type DeviceState } from '../../../src/poller/definitions/device-state.ts'
 import type { ApiRow } from '../../lib/api-rows.ts'
 
 /** What `show agents` says about a polled device. */

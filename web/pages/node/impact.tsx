@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import {

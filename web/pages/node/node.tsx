@@ -1,4 +1,4 @@
-import { isOutdated } from '../../../src/contracts/alerts/api-alerts.ts'
+import { isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'

@@ -4,7 +4,7 @@ import {
   involvesHost,
   isOpen,
   listDoubts,
-} from '../../../src/contracts/alerts/api-alerts.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'

@@ -5,8 +5,8 @@ import {
   isOpen,
   isOutdated,
   listDoubts,
-} from '../../../src/contracts/alerts/api-alerts.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'

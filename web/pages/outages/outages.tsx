@@ -3,8 +3,8 @@ import {
   formatGapNodes,
   formatLength,
   formatStart,
-} from '../../../src/contracts/outages/outage-text.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/detect/definitions/outages/outage-text.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'

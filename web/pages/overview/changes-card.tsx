@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
 import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'

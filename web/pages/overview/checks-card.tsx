@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import type { ApiCheckResult } from '../../../src/contracts/alerts/api-alerts.ts'
+import type { ApiCheckResult } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { toDisplayName } from '../../lib/query-catalog.ts'
 import { useLocation } from '../../lib/router.ts'

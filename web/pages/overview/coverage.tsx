@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { PageLink } from '../../components/common.tsx'
 import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'

@@ -6,15 +6,15 @@ import {
   isOpen,
   isOutdated,
   listDoubts,
-} from '../../../src/contracts/alerts/api-alerts.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import {
   type AgentsResponse,
   type CheckAllResponse,
   evaluateNetwork,
   type NetworkVerdict,
   selectCheckResults,
-} from '../../../src/contracts/alerts/network-verdict.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/detect/definitions/alerts/network-verdict.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type PollState, useSession } from '../../lib/api.ts'

@@ -1,5 +1,5 @@
-import { isOutdated, type Polled } from '../../../src/contracts/alerts/api-alerts.ts'
-import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
+import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
+import { isOutdated, type Polled } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { LoadingIndicator, StatusBadge } from '../../components/common.tsx'
 import { HEALTH_LABELS, HEALTH_LEVELS } from '../cluster/cluster-status.ts'
 import { OverviewCard } from './overview-card.tsx'

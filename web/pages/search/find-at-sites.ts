@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'

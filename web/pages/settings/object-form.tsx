@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { consoleConfigurationRoute } from '../../../src/contracts/console/routes.ts'
+import { consoleConfigurationRoute } from '../../../src/console/definitions/routes.ts'
 import {
   type ApplyRequest,
   type ApplyResult,

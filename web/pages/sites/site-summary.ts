@@ -3,12 +3,12 @@ import {
   countAlerts,
   isOutdated,
   type Polled,
-} from '../../../src/contracts/alerts/api-alerts.ts'
+} from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import {
   type AgentsResponse,
   evaluateNetwork,
   type NetworkVerdict,
-} from '../../../src/contracts/alerts/network-verdict.ts'
+} from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
 import { describeSiteFailure, extractSiteResponse, type SitesResponse } from '../../lib/sites.ts'
 

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'

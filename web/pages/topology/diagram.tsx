@@ -1,5 +1,5 @@
 import { useMemo, useRef, useState } from 'preact/hooks'
-import type { DeviceState } from '../../../src/contracts/devices/device-state.ts'
+import type { DeviceState } from '../../../src/poller/definitions/device-state.ts'
 import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'

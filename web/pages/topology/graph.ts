@@ -4,7 +4,7 @@ import {
   type LinkState,
   type TopologyLink,
   type TopologyNode,
-} from '../../../src/contracts/protocol/topology.ts'
+} from '../../../src/query/definitions/topology.ts'
 import type { HostPair } from '../../../src/text/net/neighbor-map.ts'
 import { bindNodeMatcher, isLabelSelector } from '../../../src/text/net/node-selector.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'

@@ -1,4 +1,4 @@
-import { CABLE_STATES, type LinkState } from '../../../src/contracts/protocol/topology.ts'
+import { CABLE_STATES, type LinkState } from '../../../src/query/definitions/topology.ts'
 import { BUSY_PERCENT } from './port-labels.ts'
 import { LINK_STATE_LABELS } from './problems.ts'
 

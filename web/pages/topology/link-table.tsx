@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { rankLinkState, type TopologyLink } from '../../../src/contracts/protocol/topology.ts'
+import { rankLinkState, type TopologyLink } from '../../../src/query/definitions/topology.ts'
 import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge } from '../../components/common.tsx'

@@ -5,7 +5,7 @@ import {
   rankLinkState,
   type TopologyLink,
   type TopologyProblem,
-} from '../../../src/contracts/protocol/topology.ts'
+} from '../../../src/query/definitions/topology.ts'
 import { formatSiUnits } from '../../../src/text/format/units.ts'
 
 export const LINK_STATE_LABELS: Readonly<Record<LinkState, string>> = {

@@ -1,4 +1,4 @@
-import type { NodeGroup } from '../../../src/contracts/protocol/topology.ts'
+import type { NodeGroup } from '../../../src/query/definitions/topology.ts'
 import type { Area } from './layout.ts'
 
 export const SUMMARY_HEIGHT_PX = 216

@@ -3,7 +3,7 @@ import {
   NODE_LEVELS,
   type NodeGroup,
   type SummarizedTopology,
-} from '../../../src/contracts/protocol/topology.ts'
+} from '../../../src/query/definitions/topology.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'

@@ -1,5 +1,5 @@
-import type { FullTopology, SummarizedTopology } from '../../../src/contracts/protocol/topology.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import type { FullTopology, SummarizedTopology } from '../../../src/query/definitions/topology.ts'
 import { fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'

@@ -1,4 +1,4 @@
-import type { LossyPath, SummarizedTopology, TopologyLink } from '../../../src/contracts/protocol/topology.ts'
+import type { LossyPath, SummarizedTopology, TopologyLink } from '../../../src/query/definitions/topology.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import {
   LoadingIndicator,

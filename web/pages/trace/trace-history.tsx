@@ -1,3 +1,4 @@
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import {
   describeInterval,
   formatSeconds,
@@ -5,8 +6,7 @@ import {
   PATH_STATE_LABELS,
   type PathState,
   summarizeIntervals,
-} from '../../../src/contracts/protocol/trace-history.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+} from '../../../src/query/definitions/trace-history.ts'
 import {
   LoadingIndicator,
   PageLink,

@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
 import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'

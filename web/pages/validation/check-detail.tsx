@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'

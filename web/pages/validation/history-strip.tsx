@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { AlertsResponse } from '../../../src/contracts/alerts/api-alerts.ts'
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import type { AlertsResponse } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'

@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/contracts/queries/routes.ts'
+import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import {
   LoadingIndicator,
   PageLink,

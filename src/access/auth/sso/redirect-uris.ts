@@ -1,4 +1,4 @@
-import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../contracts/protocol/console-api.ts'
+import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../console/definitions/console-api.ts'
 import type { SsoOptions } from '../../../settings/sso/schema.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 

@@ -1,13 +1,13 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import type { ControllerReason } from '../../../contracts/messages/controller-reasons.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
 import {
   findMasterReport,
   getPendingServerList,
   getUnreachableReason,
 } from '../../control/decide/cluster-facts.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
 import {
   type ClusterPollResult,
   createDeadlineCheck,

@@ -1,4 +1,11 @@
 import type { FastifyInstance } from 'fastify'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
+import type { Logger } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { findNewestHistoryBackup, listUnencryptedChains } from '../../../store/history-backup-layout.ts'
+import { isListedBackup, listBackups, listPreRestoreCopies } from '../../backup/files.ts'
+import { formatBackupListing, toBackupListingJson } from '../../backup/listing.ts'
 import {
   backUpRoute,
   endDrillRoute,
@@ -6,14 +13,7 @@ import {
   restoreDrillRoute,
   restoreSettingsRoute,
   showBackupsRoute,
-} from '../../../contracts/backup/routes.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
-import type { Logger } from '../../../platform/log.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
-import { findNewestHistoryBackup, listUnencryptedChains } from '../../../store/history-backup-layout.ts'
-import { isListedBackup, listBackups, listPreRestoreCopies } from '../../backup/files.ts'
-import { formatBackupListing, toBackupListingJson } from '../../backup/listing.ts'
+} from '../../definitions/backup-routes.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { isConfirmed, serveCommand } from '../core/stream-steps.ts'
 import { createBackupNow } from './backup.ts'

@@ -1,5 +1,5 @@
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup-layout.ts'
 import { listBackups } from '../../backup/files.ts'

@@ -1,19 +1,19 @@
-import type { decommissionRoute } from '../../../contracts/access/routes.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
-import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import type { decommissionRoute } from '../../../access/definitions/routes.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
+import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timing.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
+import { isRecent } from '../../../base/protocol/recency.ts'
+import type { RequestFlags, RouteInput } from '../../../base/protocol/route.ts'
+import type { AgentRecord, AgentReportedInfo } from '../../../query/definitions/store-reader.ts'
+import { removeHosts } from '../../../store/settings/remove-hosts.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   MAX_HOSTS_PER_REQUEST,
-} from '../../../contracts/protocol/peer.ts'
-import { isRecent } from '../../../contracts/protocol/recency.ts'
-import type { RequestFlags, RouteInput } from '../../../contracts/protocol/route.ts'
-import type { AgentRecord, AgentReportedInfo } from '../../../contracts/queries/store-reader.ts'
-import { removeHosts } from '../../../store/settings/remove-hosts.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
+} from '../../definitions/peer.ts'
 import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {

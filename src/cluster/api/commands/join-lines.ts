@@ -1,12 +1,12 @@
 /** `netq setup join`: enters a server list, and prints the line that each new server runs. */
 
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { JOIN_SCRIPT } from '../../../contracts/protocol/server-join.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
+import { JOIN_SCRIPT } from '../../definitions/server-join.ts'
 import { JoinTokenFile } from '../../peers/join-tokens.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'

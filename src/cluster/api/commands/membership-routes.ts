@@ -1,5 +1,8 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { validateServerList } from '../../../config/server-list-validation.ts'
+import type { Logger } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import {
   addServersRoute,
   cancelChangesRoute,
@@ -10,11 +13,8 @@ import {
   rotateKeyRoute,
   stepDownRoute,
   trustServerRoute,
-} from '../../../contracts/cluster/routes.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { MAX_JOIN_LINE_MS } from '../../../contracts/protocol/server-join.ts'
-import type { Logger } from '../../../platform/log.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+} from '../../definitions/routes.ts'
+import { MAX_JOIN_LINE_MS } from '../../definitions/server-join.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { isConfirmed, serveCommand } from '../core/stream-steps.ts'
 import { applyServerList, type ServerListChange, waitForPendingLeave } from './add-server.ts'

@@ -1,13 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import type {
-  ClusterChangeProposal,
-  PeerPollResult,
-  ServerReport,
-} from '../../../contracts/cluster/server-report.ts'
-import { type ChangeBlocker, changeBlockers } from '../../../contracts/messages/change-blockers.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { type ChangeBlocker, changeBlockers } from '../../../base/messages/change-blockers.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
 import { findMasterReport, getUnreachableReason, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { listSaferMasters, toEngineConflict } from '../../control/decide/engine-preference.ts'
+import type { ClusterChangeProposal, PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending-changes.ts'

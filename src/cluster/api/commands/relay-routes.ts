@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
-import { flushMajorityRoute, otherServersRoute } from '../../../contracts/cluster/routes.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { relayHistoryRoute, relayStatsRoute } from '../../../contracts/relay/routes.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
+import { relayHistoryRoute, relayStatsRoute } from '../../../query/definitions/relay-routes.ts'
+import { flushMajorityRoute, otherServersRoute } from '../../definitions/routes.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 
 /** Registers the routes through which the other daemons on this server reach its peers. */

@@ -1,10 +1,10 @@
-import type { RestoreStagingPeerRequest } from '../../../contracts/protocol/peer.ts'
+import { LocalRestoreStaging, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/restore-staging.ts'
+import type { RestoreStagingPeerRequest } from '../../definitions/peer.ts'
 import type {
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
-} from '../../../contracts/protocol/restore-staging.ts'
-import { LocalRestoreStaging, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/restore-staging.ts'
+} from '../../definitions/restore-staging.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 

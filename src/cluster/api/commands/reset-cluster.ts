@@ -1,7 +1,6 @@
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
-import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import {
   collectMemberReports,
   findHighestEpoch,
@@ -9,6 +8,7 @@ import {
   listMasters,
   listRemovedServers,
 } from '../../control/decide/cluster-facts.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { emitFinalSteps } from '../core/progress.ts'

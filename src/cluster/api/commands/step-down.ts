@@ -1,6 +1,5 @@
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
 import { findBlockedSource } from '../../control/decide/blocked-paths.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import {
@@ -9,6 +8,7 @@ import {
   toEngineConflict,
 } from '../../control/decide/engine-preference.ts'
 import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { pollCluster, pollClusterWhile } from '../core/cluster-poll.ts'
 import { findNonConvergenceReason, listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'

@@ -1,6 +1,6 @@
-import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
+import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 
 /** One poll of the cluster: the local report, each peer's probe result, and all reports received. */
 export interface ClusterPollResult {

@@ -1,7 +1,7 @@
-import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
-import { type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import { type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
 import { listRemovedServers } from '../../control/decide/cluster-facts.ts'
+import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 
 /** Lists the servers that sent no report. */
 export function listAbsentServers(order: readonly string[], reports: readonly ServerReport[]): string[] {

@@ -1,18 +1,14 @@
 import type { FastifyReply } from 'fastify'
-import { type CommandResult, formatCommandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { formatWarnings, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
-import {
-  type ClusterView,
-  type JsonFlagRequest,
-  WARNING_HEADER,
-} from '../../../contracts/protocol/local-api.ts'
+import { type CommandResult, formatCommandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { formatWarnings, queryWarnings } from '../../../base/messages/query-warnings.ts'
+import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../base/protocol/local-api.ts'
+import { SCALAR_SETTINGS } from '../../../settings/framework/scalar-settings.ts'
 import type {
   SettingEdit,
   SettingKind,
   SettingWriteResult,
-} from '../../../contracts/protocol/setting-writes.ts'
-import { SCALAR_SETTINGS } from '../../../settings/framework/scalar-settings.ts'
+} from '../../../settings/framework/setting-writes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'

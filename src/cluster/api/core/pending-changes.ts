@@ -1,8 +1,8 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { type WaitReason, waitReasons } from '../../../contracts/messages/change-blockers.ts'
+import { type WaitReason, waitReasons } from '../../../base/messages/change-blockers.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
 
 /** A proposed change that has been neither applied nor rejected. */
 export interface PendingChange {

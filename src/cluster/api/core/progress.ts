@@ -1,8 +1,8 @@
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ClusterPollResult, pollClusterWhile } from './cluster-poll.ts'
 
 /** A command stops waiting after this long without a new step. The servers continue in the background. */

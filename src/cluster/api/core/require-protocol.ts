@@ -1,6 +1,6 @@
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { pollCluster } from './cluster-poll.ts'
 import type { AdminCommandDeps } from './deps.ts'
 

@@ -1,17 +1,17 @@
 import { PassThrough } from 'node:stream'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { noteProgressStep } from '../../../access/audit/response-outcome.ts'
-import { formatJsonExitLine } from '../../../contracts/messages/command-results.ts'
-import { ApiError } from '../../../contracts/messages/errors.ts'
-import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
-import { explainWriteRejection } from '../../../contracts/messages/write-errors.ts'
+import { formatJsonExitLine } from '../../../base/messages/command-results.ts'
+import { ApiError } from '../../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
+import { explainWriteRejection } from '../../../base/messages/write-errors.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   type JsonFlagRequest,
-} from '../../../contracts/protocol/local-api.ts'
-import type { AdminRoute, RequestFlags } from '../../../contracts/protocol/route.ts'
+} from '../../../base/protocol/local-api.ts'
+import type { AdminRoute, RequestFlags } from '../../../base/protocol/route.ts'
 import type { RouteRequest } from '../../../http/serve-route.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../../http/unexpected-error.ts'

@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
-import { createUnknownHealth, formatClusterHealth } from '../../../contracts/cluster/health.ts'
-import type { Misplacement } from '../../../contracts/cluster/misplacement.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { serverStatuses } from '../../../base/messages/server-status.ts'
+import { unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
+import { EXIT_LINE_PREFIX, type JsonFlagRequest } from '../../../base/protocol/local-api.ts'
+import { formatServerTable, toServersJson } from '../../control/observe/server-status-table.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../definitions/health.ts'
+import type { Misplacement } from '../../definitions/misplacement.ts'
 import {
   checkClusterRoute,
   clusterViewRoute,
   renewIdentityRoute,
   showServersRoute,
-} from '../../../contracts/cluster/routes.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { serverStatuses } from '../../../contracts/messages/server-status.ts'
-import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
-import { EXIT_LINE_PREFIX, type JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
-import { formatServerTable, toServersJson } from '../../control/observe/server-status-table.ts'
+} from '../../definitions/routes.ts'
 import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
 
 /** Makes the admin API of a misplaced server report that, and refuse everything but the way out. */

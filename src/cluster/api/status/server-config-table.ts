@@ -1,10 +1,7 @@
-import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
-import {
-  type UnreachableReason,
-  unreachableReasons,
-} from '../../../contracts/messages/unreachable-reasons.ts'
+import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
 import { formatTable } from '../../../text/format/table.ts'
+import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 
 /** One row of `netq config ts show server config`: a server's desired and actual state. */
 interface ServerConfigRow {

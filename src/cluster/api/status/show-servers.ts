@@ -1,9 +1,6 @@
-import { listEngineProblems } from '../../../contracts/cluster/engine-mix.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../../../contracts/cluster/path-problems.ts'
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { healthReasons } from '../../../contracts/messages/health-reasons.ts'
+import { controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { healthReasons } from '../../../base/messages/health-reasons.ts'
 import { parseStoredRole } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { formatAge } from '../../../text/format/duration.ts'
@@ -22,6 +19,9 @@ import {
   type StoredRoles,
   toServersJson,
 } from '../../control/observe/server-status-table.ts'
+import { listEngineProblems } from '../../definitions/engine-mix.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../../definitions/path-problems.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'

@@ -1,15 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { readEnrollmentStatus } from '../../../access/api/enrollment.ts'
-import { type ClusterHealth, formatClusterHealth } from '../../../contracts/cluster/health.ts'
-import {
-  checkClusterRoute,
-  completionNamesRoute,
-  consoleOverviewRoute,
-  failoverHistoryRoute,
-  showServerConfigRoute,
-  showServersRoute,
-} from '../../../contracts/cluster/routes.ts'
-import { type CompletionNames, EXIT_LINE_PREFIX } from '../../../contracts/protocol/local-api.ts'
+import { type CompletionNames, EXIT_LINE_PREFIX } from '../../../base/protocol/local-api.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { listSettingNames } from '../../../settings/framework/server/named-settings.ts'
@@ -20,6 +11,15 @@ import {
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../../control/observe/failover-history.ts'
+import { type ClusterHealth, formatClusterHealth } from '../../definitions/health.ts'
+import {
+  checkClusterRoute,
+  completionNamesRoute,
+  consoleOverviewRoute,
+  failoverHistoryRoute,
+  showServerConfigRoute,
+  showServersRoute,
+} from '../../definitions/routes.ts'
 import { nameStandaloneServer } from '../../peers/reachable-address.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import { replyFromLocalStore } from '../core/forward-to-master.ts'

@@ -1,3 +1,5 @@
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { createKeyring, type Keyring, readKeyring, writeKeyring } from '../../../config/keyring.ts'
 import {
   type ClusterSecrets,
@@ -6,11 +8,9 @@ import {
   writeSecrets,
   writeServiceSecrets,
 } from '../../../config/secrets.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { SharedKeys } from '../../../contracts/protocol/peer.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { quarantineFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import type { SharedKeys } from '../../definitions/peer.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
 
 /** The files behind ClusterKeyStore. */

@@ -1,11 +1,7 @@
 import { createHmac } from 'node:crypto'
 import type { KeyHolder, Keyring, KeyringEntry } from '../../../config/keyring.ts'
-import {
-  type ClusterKeyReport,
-  type KeyIdentity,
-  MAX_KEY_HOLDERS,
-} from '../../../contracts/cluster/cluster-key.ts'
-import type { SharedKeyring } from '../../../contracts/protocol/peer.ts'
+import { type ClusterKeyReport, type KeyIdentity, MAX_KEY_HOLDERS } from '../../definitions/cluster-key.ts'
+import type { SharedKeyring } from '../../definitions/peer.ts'
 
 /* Pure functions on a keyring: the steps of a rotation, and the record of who may know each key. */
 

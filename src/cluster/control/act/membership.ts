@@ -1,4 +1,3 @@
-import type { ClusterMembership } from '../../../contracts/cluster/server-report.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
@@ -6,6 +5,7 @@ import {
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
+import type { ClusterMembership } from '../../definitions/server-report.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'

@@ -1,4 +1,4 @@
-import { isRecent } from '../../../contracts/protocol/recency.ts'
+import { isRecent } from '../../../base/protocol/recency.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 
 /** A day has 17,280 checkpoints. */

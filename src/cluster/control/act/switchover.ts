@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { demoteMaster, promoteWhenCaughtUp, type RedisConnector } from '../../redis/switchover.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'

@@ -1,8 +1,8 @@
-import type { BlockedPath } from '../../../contracts/cluster/blocked-paths.ts'
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
+import type { BlockedPath } from '../../definitions/blocked-paths.ts'
+import { PEER_PORT } from '../../definitions/peer.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

@@ -1,14 +1,11 @@
+import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
 import type {
   ClusterMembership,
   PeerPollResult,
   SentinelReport,
   ServerReport,
-} from '../../../contracts/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
-import {
-  type UnreachableReason,
-  unreachableReasons,
-} from '../../../contracts/messages/unreachable-reasons.ts'
+} from '../../definitions/server-report.ts'
 import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */

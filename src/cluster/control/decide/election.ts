@@ -1,5 +1,5 @@
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { findBlockedSource, isSentinelBypassed } from './blocked-paths.ts'
 import {
   findHighestEpoch,

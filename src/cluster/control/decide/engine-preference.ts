@@ -1,9 +1,5 @@
-import {
-  type EngineConflict,
-  isSyncCompatible,
-  isSyncIncompatible,
-} from '../../../contracts/cluster/engine.ts'
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { type EngineConflict, isSyncCompatible, isSyncIncompatible } from '../../definitions/engine.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 
 /*
  * While the servers run different engines, the master should be one from which the others can load a full

@@ -1,9 +1,9 @@
+import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
 import type {
   ClusterChangeProposal,
   DesiredClusterConfig,
   ServerReport,
-} from '../../../contracts/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
+} from '../../definitions/server-report.ts'
 import { isRestoreDurable } from './restore.ts'
 
 /** Long, because a proposal may wait for an operator to configure the new server. */

@@ -1,5 +1,5 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
+import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

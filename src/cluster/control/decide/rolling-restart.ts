@@ -1,6 +1,6 @@
-import { isSyncIncompatible } from '../../../contracts/cluster/engine.ts'
-import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
+import { isSyncIncompatible } from '../../definitions/engine.ts'
+import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

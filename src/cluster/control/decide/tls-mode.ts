@@ -1,4 +1,4 @@
-import type { RedisReport } from '../../../contracts/cluster/server-report.ts'
+import type { RedisReport } from '../../definitions/server-report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

@@ -1,9 +1,5 @@
-import type {
-  ClusterMembership,
-  PeerPollResult,
-  ServerReport,
-} from '../../../contracts/cluster/server-report.ts'
-import type { ControllerReason } from '../../../contracts/messages/controller-reasons.ts'
+import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
+import type { ClusterMembership, PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 
 /** All input of a control decision. */
 export interface ControlDecisionInput {

@@ -1,8 +1,8 @@
 import { createConnection, type Socket } from 'node:net'
-import type { RedisReport } from '../../../contracts/cluster/server-report.ts'
-import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import type { PingConnection } from '../../../store/client/ping-connection.ts'
+import { PEER_PORT } from '../../definitions/peer.ts'
+import type { RedisReport } from '../../definitions/server-report.ts'
 
 const PING_INTERVAL_MS = 50
 /** When a ping is this late, beyond the round-trip time, the kernel is probed. */

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
-import type { PathProblem } from '../../../contracts/cluster/blocked-paths.ts'
-import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { PingConnection } from '../../../store/client/ping-connection.ts'
+import type { PathProblem } from '../../definitions/blocked-paths.ts'
+import { PEER_PORT } from '../../definitions/peer.ts'
 import type { PeerTlsOptions } from '../../redis/switchover.ts'
 
 /** Allows for one lost SYN. */

@@ -1,8 +1,8 @@
-import type { BlockedPath, PathProblem } from '../../../contracts/cluster/blocked-paths.ts'
-import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import type { Clock } from '../../../platform/clock.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../store/client/constants.ts'
+import type { BlockedPath, PathProblem } from '../../definitions/blocked-paths.ts'
+import { PEER_PORT } from '../../definitions/peer.ts'
+import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 import type { ControlEnvironment } from '../environment.ts'
 
 /** From start to start. A resting loop looks every 2 s, so this makes it 4 s. */

@@ -1,22 +1,19 @@
-import {
-  type ClientThrottlingStatus,
-  REDIS_PROCESS_NAMES,
-} from '../../../contracts/cluster/connection-stats.ts'
-import { formatDeniedFile } from '../../../contracts/cluster/data-version.ts'
-import { formatEngine } from '../../../contracts/cluster/engine.ts'
+import { serverStatuses } from '../../../base/messages/server-status.ts'
+import { unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { convertTimesToSeconds } from '../../../text/format/json.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import { formatBytes } from '../../../text/format/units.ts'
+import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../definitions/connection-stats.ts'
+import { formatDeniedFile } from '../../definitions/data-version.ts'
+import { formatEngine } from '../../definitions/engine.ts'
+import { encodeServerReport } from '../../definitions/peer-report.ts'
 import type {
   PeerPollResult,
   RedisReport,
   ServerReport,
   UnsavedData,
-} from '../../../contracts/cluster/server-report.ts'
-import { serverStatuses } from '../../../contracts/messages/server-status.ts'
-import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
-import { encodeServerReport } from '../../../contracts/protocol/peer-report.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { convertTimesToSeconds } from '../../../text/format/json.ts'
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { formatBytes } from '../../../text/format/units.ts'
+} from '../../definitions/server-report.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
 import { getMasterClockTime } from '../decide/cluster-facts.ts'
 import { formatReplicasCell, type ServerStatusRow, toServersJson } from './server-status-table.ts'

@@ -1,17 +1,17 @@
-import type { BlockedPath } from '../../../contracts/cluster/blocked-paths.ts'
-import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../contracts/cluster/engine.ts'
-import type { PeerPollResult, RedisReport, ServerReport } from '../../../contracts/cluster/server-report.ts'
 import {
   encodeServerStatus,
   type ServerStatus,
   serverStatuses,
   toStatusSeverity,
-} from '../../../contracts/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../../contracts/protocol/heartbeat-timing.ts'
+} from '../../../base/messages/server-status.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
 import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
+import type { BlockedPath } from '../../definitions/blocked-paths.ts'
+import { formatEngine, isSyncCompatible, type StoreEngine } from '../../definitions/engine.ts'
+import type { PeerPollResult, RedisReport, ServerReport } from '../../definitions/server-report.ts'
 import { listPathsTo } from '../decide/blocked-paths.ts'
 import {
   collectReports,

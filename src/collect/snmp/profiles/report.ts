@@ -1,8 +1,8 @@
 /** The output of `netq test profile`. */
 
-import type { ProfileReport } from '../../../contracts/devices/poller-api.ts'
-import { SENSOR_UNITS } from '../../../contracts/protocol/samples.ts'
+import type { ProfileReport } from '../../../poller/definitions/poller-api.ts'
 import type { Profiles } from '../../../settings/devices/profile.ts'
+import { SENSOR_UNITS } from '../../../stats/definitions/samples.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import type { TableReading } from '../../driver.ts'
 import { readBgp } from '../bgp.ts'

@@ -1,6 +1,6 @@
-import { STABLE_MS } from '../../../contracts/alerts/timing.ts'
-import type { BaselineEdit } from '../../../contracts/protocol/baseline.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
+import { STABLE_MS } from '../../definitions/alerts/timing.ts'
+import type { BaselineEdit } from '../../definitions/baseline.ts'
 
 /** Saves the edits of the baseline that netqd offers, because netqd cannot write to the store. */
 export class BaselineWriter {

@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../../contracts/alerts/condition.ts'
-import type { CheckProgress, TestReport } from '../../../contracts/alerts/continuous-checks.ts'
+import type { AlertCondition } from '../../definitions/alerts/condition.ts'
+import type { CheckProgress, TestReport } from '../../definitions/alerts/continuous-checks.ts'
 
 interface TestState {
   readonly active: ReadonlyMap<string, AlertCondition>

@@ -1,6 +1,6 @@
-import type { ContinuousCheckResult } from '../../../contracts/alerts/alert.ts'
-import type { CheckProgress, ListedTest } from '../../../contracts/alerts/continuous-checks.ts'
-import { STABLE_MS, STALE_MS } from '../../../contracts/alerts/timing.ts'
+import type { ContinuousCheckResult } from '../../definitions/alerts/alert.ts'
+import type { CheckProgress, ListedTest } from '../../definitions/alerts/continuous-checks.ts'
+import { STABLE_MS, STALE_MS } from '../../definitions/alerts/timing.ts'
 
 /**
  * Knows when each test's result was last known to hold. A result ages while its test has changes to see, and

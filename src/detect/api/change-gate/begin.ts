@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from 'node:util'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { openLocalStore, writeSetting } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { ABANDONED_AFTER_MS, type PlannedChange } from '../../../contracts/change-gate/change.ts'
-import {
-  beginRequestSchema,
-  createChangeRefusal,
-  parseChangeRequest,
-} from '../../../contracts/change-gate/requests.ts'
-import { changeSetting } from '../../../contracts/change-gate/storage.ts'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import { snapshotSetting } from '../../../settings/snapshots/schema.ts'
 import { readNamedRecord, readNamedRecords } from '../../../store/settings/read.ts'
 import { createNodeMatcher } from '../../../text/net/node-selector.ts'
+import { ABANDONED_AFTER_MS, type PlannedChange } from '../../definitions/change-gate/change.ts'
+import {
+  beginRequestSchema,
+  createChangeRefusal,
+  parseChangeRequest,
+} from '../../definitions/change-gate/requests.ts'
+import { changeSetting } from '../../definitions/change-gate/storage.ts'
 import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, removeChange } from './records.ts'
 
 /** Records the start of a change, and opens its window. A repeated request keeps the first start. */

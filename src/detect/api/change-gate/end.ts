@@ -1,7 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timing.ts'
 import { writeSetting } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
-import { type ChangeJson, type PlannedChange, toChangeJson } from '../../../contracts/change-gate/change.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { runQueryRoute } from '../../../query/definitions/routes.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../../query/definitions/specs.ts'
+import { buildReplaceEdit } from '../../../settings/framework/registry.ts'
+import { formatDuration } from '../../../text/format/duration.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import { truncatePrintable } from '../../../text/format/table.ts'
+import { type ChangeJson, type PlannedChange, toChangeJson } from '../../definitions/change-gate/change.ts'
 import {
   createChangeRefusal,
   type EndRequest,
@@ -12,20 +24,8 @@ import {
   MAX_PATTERNS,
   parseChangeRequest,
   type SettlingReply,
-} from '../../../contracts/change-gate/requests.ts'
-import { changeSetting } from '../../../contracts/change-gate/storage.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
-import { runQueryRoute } from '../../../contracts/queries/routes.ts'
-import { EVALUATE_CHANGE_QUERY } from '../../../contracts/queries/specs.ts'
-import { callRoute } from '../../../http/client/call-route.ts'
-import { errorMessage } from '../../../platform/log.ts'
-import { buildReplaceEdit } from '../../../settings/framework/registry.ts'
-import { formatDuration } from '../../../text/format/duration.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
-import { formatShortList } from '../../../text/format/short-list.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
+} from '../../definitions/change-gate/requests.ts'
+import { changeSetting } from '../../definitions/change-gate/storage.ts'
 import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, requireChange } from './records.ts'
 
 /** Clients wait for 60 s, which must also cover the last evaluation. */

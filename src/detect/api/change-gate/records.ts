@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   writeSetting,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import type { PlannedChange } from '../../../contracts/change-gate/change.ts'
-import { changeSetting } from '../../../contracts/change-gate/storage.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../../contracts/protocol/heartbeat-timing.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { buildDeleteEdit } from '../../../settings/framework/registry.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
+import type { PlannedChange } from '../../definitions/change-gate/change.ts'
+import { changeSetting } from '../../definitions/change-gate/storage.ts'
 
 const HEARTBEAT_POLL_MS = 50
 

@@ -1,17 +1,17 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { AuditRecorder } from '../../../access/audit/recorder.ts'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { runTokenChange } from '../../../cluster/api/core/token-change.ts'
-import { deleteRequestSchema, parseChangeRequest } from '../../../contracts/change-gate/requests.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
+import { deleteRequestSchema, parseChangeRequest } from '../../definitions/change-gate/requests.ts'
 import {
   beginChangeRoute,
   changeByTokenRoute,
   deleteChangeRoute,
   endChangeRoute,
-} from '../../../contracts/change-gate/routes.ts'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
+} from '../../definitions/change-gate/routes.ts'
 import { beginChange } from './begin.ts'
 import { endChange } from './end.ts'
 import {

@@ -1,4 +1,4 @@
-import type { PortName } from '../../../contracts/alerts/diagnosis.ts'
+import type { PortName } from '../../../detect/definitions/alerts/diagnosis.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'

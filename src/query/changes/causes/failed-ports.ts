@@ -1,4 +1,4 @@
-import { SKEW_MS } from '../../../contracts/alerts/timing.ts'
+import { SKEW_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
 import { LAYERS, type Layer } from './layers.ts'

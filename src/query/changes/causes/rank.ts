@@ -1,4 +1,4 @@
-import { AFTERMATH_MS, ONSET_MS, SKEW_MS } from '../../../contracts/alerts/timing.ts'
+import { AFTERMATH_MS, ONSET_MS, SKEW_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { HistoryRange } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'

@@ -1,5 +1,4 @@
-import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
-import { checkSpecs } from '../../../contracts/queries/check-specs.ts'
+import { queryWarnings } from '../../../base/messages/query-warnings.ts'
 import {
   NOT_APPLICABLE_OUTCOME,
   toFinding,
@@ -18,6 +17,7 @@ import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
+import { checkSpecs } from '../../definitions/check-specs.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */

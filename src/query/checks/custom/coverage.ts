@@ -1,4 +1,3 @@
-import type { AgentRecord, StoreReader } from '../../../contracts/queries/store-reader.ts'
 import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import type {
   CustomCheck,
@@ -11,6 +10,7 @@ import { toPrintable } from '../../../text/format/table.ts'
 import { bindNodeMatcher } from '../../../text/net/node-selector.ts'
 import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { formatGlobSuggestion } from '../../../text/parse/glob-suggestions.ts'
+import type { AgentRecord, StoreReader } from '../../definitions/store-reader.ts'
 
 /** For all checks together, because the control daemon reads them. */
 const MAX_READ_ROWS = 100_000

@@ -1,5 +1,5 @@
-import { ApiError } from '../../../contracts/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
+import { ApiError } from '../../../base/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../../base/messages/query-warnings.ts'
 import {
   NOT_APPLICABLE_OUTCOME,
   toFinding,

@@ -1,6 +1,5 @@
-import { EVENT_UNCERTAINTY_MS } from '../../../contracts/outages/uncertainty.ts'
-import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
-import type { AgentRecord } from '../../../contracts/queries/store-reader.ts'
+import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timing.ts'
+import { EVENT_UNCERTAINTY_MS } from '../../../detect/definitions/outages/uncertainty.ts'
 import {
   AGENT_POLL_INTERVAL_MS,
   CLUSTER_STATUS_PSEUDO_HOST,
@@ -14,6 +13,7 @@ import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { hasClockSkew } from '../../../network/state/agent-liveness.ts'
 import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
 import { getTableTitle } from '../../../tables/index.ts'
+import type { AgentRecord } from '../../definitions/store-reader.ts'
 
 /** A change that took longer to arrive was spooled. A shorter delay only adds to its uncertainty. */
 const MAX_DELAY_MS = 2000

@@ -1,5 +1,5 @@
-import { AFTERMATH_MS, ONSET_MS } from '../../../contracts/alerts/timing.ts'
-import { getUncertaintyMs, ORDERING_MS } from '../../../contracts/outages/uncertainty.ts'
+import { AFTERMATH_MS, ONSET_MS } from '../../../detect/definitions/alerts/timing.ts'
+import { getUncertaintyMs, ORDERING_MS } from '../../../detect/definitions/outages/uncertainty.ts'
 import { forEachTransition } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import { type Cabling, formatPort } from '../../changes/causes/failed-ports.ts'

@@ -1,15 +1,6 @@
-import { ONSET_MS } from '../../../contracts/alerts/timing.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
-import {
-  type ChangeRecord,
-  describeInterval,
-  formatSeconds,
-  type IntervalRecord,
-  PATH_STATE_LABELS,
-  summarizeIntervals,
-} from '../../../contracts/protocol/trace-history.ts'
-import { builtinQueries } from '../../../contracts/queries/specs.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { queryWarnings } from '../../../base/messages/query-warnings.ts'
+import { ONSET_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
@@ -32,6 +23,15 @@ import {
 } from '../../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../../core/result-columns.ts'
 import { parseTimeRange } from '../../core/time-range.ts'
+import { builtinQueries } from '../../definitions/specs.ts'
+import {
+  type ChangeRecord,
+  describeInterval,
+  formatSeconds,
+  type IntervalRecord,
+  PATH_STATE_LABELS,
+  summarizeIntervals,
+} from '../../definitions/trace-history.ts'
 import { createTracer, EXIT_BY_VERDICT, VERDICTS, type Verdict } from '../request.ts'
 import { EditFinder } from './edits.ts'
 import type { PathInterval } from './intervals.ts'

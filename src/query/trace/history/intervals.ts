@@ -1,4 +1,4 @@
-import { getUncertaintyMs } from '../../../contracts/outages/uncertainty.ts'
+import { getUncertaintyMs } from '../../../detect/definitions/outages/uncertainty.ts'
 import { AGENT_POLL_INTERVAL_MS } from '../../../history/ingest/agent-status-recorder.ts'
 import type { ReplayedChange } from './change-queue.ts'
 import type { Outcome } from './outcome.ts'

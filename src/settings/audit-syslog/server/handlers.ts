@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { readUnforwarded } from '../../../access/audit/syslog-forwarder.ts'
+import { commandResults } from '../../../base/messages/command-results.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -7,7 +8,6 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readAuditState } from '../../../store/read/audit-log.ts'
 import { formatAge } from '../../../text/format/duration.ts'

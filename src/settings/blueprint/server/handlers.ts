@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../base/messages/command-results.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readBlueprint } from '../../../store/settings/read.ts'
 import { formatTable } from '../../../text/format/table.ts'

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
+import { EXIT_STATUS, UserError } from '../../../base/messages/exit-status.ts'
 import type { CommandContext } from '../../../cli/core/command.ts'
 import { readUserFile } from '../../../cli/core/user-files.ts'
-import { EXIT_STATUS, UserError } from '../../../contracts/messages/exit-status.ts'
 import { BUNDLE_DIR } from '../../../platform/install-location.ts'
 import type { QueryArguments } from '../../../tables/core/table.ts'
 import type { Profiles } from '../profile.ts'

@@ -1,4 +1,6 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
@@ -6,8 +8,6 @@ import {
   replyWithCommandResults,
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { formatAge } from '../../../text/format/duration.ts'

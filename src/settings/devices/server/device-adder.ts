@@ -1,16 +1,16 @@
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import {
-  type DeviceTestResult,
-  deviceTestResultSchema,
-  TEST_DEVICE_TIMEOUT_MS,
-} from '../../../contracts/devices/poller-api.ts'
-import { pollerTestRoute } from '../../../contracts/poller/routes.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { callRoute } from '../../../http/client/call-route.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import {
+  type DeviceTestResult,
+  deviceTestResultSchema,
+  TEST_DEVICE_TIMEOUT_MS,
+} from '../../../poller/definitions/poller-api.ts'
+import { pollerTestRoute } from '../../../poller/definitions/routes.ts'
 import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'

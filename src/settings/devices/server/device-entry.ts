@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { RouteInput } from '../../../contracts/protocol/route.ts'
+import type { RouteInput } from '../../../base/protocol/route.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'
 import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname.ts'

@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readCredentials, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'

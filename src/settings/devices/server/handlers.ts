@@ -1,20 +1,20 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
+import { commandResults } from '../../../base/messages/command-results.ts'
+import { validateRequest } from '../../../base/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { type StreamingCommand, streamSteps } from '../../../cluster/api/core/stream-steps.ts'
+import { callRoute } from '../../../http/client/call-route.ts'
+import { serveRoute } from '../../../http/serve-route.ts'
+import { errorMessage, type Logger } from '../../../platform/log.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
   RECORD_DEVICE_TIMEOUT_MS,
   TEST_DEVICE_TIMEOUT_MS,
-} from '../../../contracts/devices/poller-api.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { validateRequest } from '../../../contracts/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { pollerProfileRoute, pollerRecordRoute } from '../../../contracts/poller/routes.ts'
-import { callRoute } from '../../../http/client/call-route.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
-import { errorMessage, type Logger } from '../../../platform/log.ts'
+} from '../../../poller/definitions/poller-api.ts'
+import { pollerProfileRoute, pollerRecordRoute } from '../../../poller/definitions/routes.ts'
 import { parseProfiles } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'

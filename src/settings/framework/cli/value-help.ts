@@ -1,4 +1,4 @@
-import { checkNames } from '../../../contracts/queries/check-specs.ts'
+import { checkNames } from '../../../query/definitions/check-specs.ts'
 
 const CHECK_CHOICES = checkNames.map((name) => (name === 'own' ? 'custom' : name))
 export const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }

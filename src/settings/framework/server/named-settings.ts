@@ -1,5 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../base/protocol/local-api.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -9,10 +12,7 @@ import {
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { changeSetting } from '../../../contracts/change-gate/storage.ts'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
+import { changeSetting } from '../../../detect/definitions/change-gate/storage.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'

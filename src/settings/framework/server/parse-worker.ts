@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { ChannelError } from '../../../platform/channel/channel.ts'
 import { ThreadChannel } from '../../../platform/channel/thread-channel.ts'
 import { BUNDLE_DIR } from '../../../platform/install-location.ts'

@@ -1,7 +1,7 @@
 /** The records of a named setting. The master decides each edit, so it also works on a replica that lags. */
 
 import { z } from 'zod'
-import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import { requireValidSelector } from '../../labels/selectors.ts'
 import type {
   NamedSettingDefinition,

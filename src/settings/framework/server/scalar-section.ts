@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { CONFIGURABLE_SETTINGS } from '../../../contracts/protocol/configuration-edit.ts'
+import { CONFIGURABLE_SETTINGS } from '../configuration-edit.ts'
 import type { ScalarSetting } from '../scalar-setting.ts'
 import { describeChoice } from './field-schemas.ts'
 import type { Section } from './section.ts'

@@ -1,5 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { fetchEnrollmentView } from '../../../access/api/enrollment.ts'
+import { commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
 import {
   type MasterForwardDeps,
@@ -9,8 +11,6 @@ import {
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
 import { fetchClearTextView, requireTlsReady } from '../../clear-text/section.ts'

@@ -1,12 +1,8 @@
 import type { z } from 'zod'
-import { ApiError } from '../../../contracts/messages/errors.ts'
-import type { FunctionCall } from '../../../contracts/protocol/configuration-edit.ts'
-import type {
-  SettingEdit,
-  SettingKind,
-  SettingWriteResult,
-} from '../../../contracts/protocol/setting-writes.ts'
+import { ApiError } from '../../../base/messages/errors.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import type { FunctionCall } from '../configuration-edit.ts'
+import type { SettingEdit, SettingKind, SettingWriteResult } from '../setting-writes.ts'
 
 /** A Redis hash of the store, secrets included. */
 export type StoredHash = Readonly<Record<string, string>>

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { ConfigurationEdit } from '../../../contracts/protocol/configuration-edit.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import type { ConfigurationEdit } from '../configuration-edit.ts'
 import type { StoredConfiguration, StoredHash } from './section.ts'
 import { SECTIONS } from './sections.ts'
 

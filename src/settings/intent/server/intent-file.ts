@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { findProbeProblem } from '../../../agent/definitions/probe-assignment.ts'
 import {
   ConfigError,
   createConfigIssue,
@@ -7,7 +8,6 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import { findProbeProblem } from '../../../contracts/protocol/probe-assignment.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net/typed-address.ts'

@@ -1,13 +1,13 @@
 import type { FastifyInstance } from 'fastify'
+import type { CommandResult } from '../../../base/messages/command-results.ts'
+import type { AdminRoute, RouteInput } from '../../../base/protocol/route.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import type { CommandResult } from '../../../contracts/messages/command-results.ts'
-import type { AdminRoute, RouteInput } from '../../../contracts/protocol/route.ts'
-import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {

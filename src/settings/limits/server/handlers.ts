@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'

@@ -1,6 +1,6 @@
-import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import type { NotifierConfigEdit } from '../../../contracts/protocol/local-api.ts'
+import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import type { NotifierConfigEdit } from '../../../base/protocol/local-api.ts'
 import {
   appendSilence,
   type RawNotifierSections,

@@ -1,6 +1,5 @@
-import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { QUERY_HTTPS_PORT } from '../../../contracts/protocol/local-api.ts'
-import { toRestPath } from '../../../contracts/queries/routes.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { QUERY_HTTPS_PORT } from '../../../base/protocol/local-api.ts'
 import { PinnedPool } from '../../../http/client/pinned-pool.ts'
 import { readResponseBody, sendRequest } from '../../../http/client/request.ts'
 import {
@@ -9,6 +8,7 @@ import {
   requireServerIdentity,
 } from '../../../http/client/server-identity.ts'
 import { connectTls } from '../../../platform/net/tls-connect.ts'
+import { toRestPath } from '../../../query/definitions/routes.ts'
 import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseErrorResponse } from '../../../text/parse/error-response.ts'

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
 import { listRedirectUris } from '../../../access/auth/sso/redirect-uris.ts'
+import { commandResults } from '../../../base/messages/command-results.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { AGENT_USER_PREFIX } from '../../../../src/access/definitions/agent-login.ts'
 import { ConnectionLimiter } from '../../../../src/access/ratelimit/connection-limiter.ts'
 import { groupBySubnet, selectExcessClients } from '../../../../src/cluster/redis/excess-clients.ts'
-import { AGENT_USER_PREFIX } from '../../../../src/contracts/protocol/agent-login.ts'
 import { createLog, type Logger } from '../../../../src/platform/log.ts'
 import {
   isAnonymousOrAgent,

@@ -4,12 +4,8 @@ import { PersistentAgentState } from '../../../../src/agent/identity/agent-state
 import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline-interfaces.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
 import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
+import { batchLineEncoders, parseLogEntry, type RawStreamEntry } from '../../../../src/base/protocol/batch.ts'
 import { buildDefaultUserAcl } from '../../../../src/cluster/redis/acl.ts'
-import {
-  batchLineEncoders,
-  parseLogEntry,
-  type RawStreamEntry,
-} from '../../../../src/contracts/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'

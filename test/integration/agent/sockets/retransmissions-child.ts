@@ -4,11 +4,11 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { RetransmissionSummary } from '../../../../src/agent/sockets/retransmission-summary.ts'
 import {
   encodeMonitoredAddresses,
   parseMonitoredAddresses,
-} from '../../../../src/contracts/protocol/monitored-addresses.ts'
+} from '../../../../src/agent/definitions/monitored-addresses.ts'
+import { RetransmissionSummary } from '../../../../src/agent/sockets/retransmission-summary.ts'
 import { TCP_STATES, visitTcpSockets } from '../../../../src/platform/native/tcp-sockets.ts'
 import { until } from '../../../support/until.ts'
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
-import type { Batch } from '../../../../src/contracts/protocol/batch.ts'
+import type { Batch } from '../../../../src/base/protocol/batch.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { createTempDir, FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
 

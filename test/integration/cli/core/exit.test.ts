@@ -3,14 +3,14 @@ import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
-import { runCommandLine } from '../../../../src/cli/main.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_STATUS_HEADER,
   WARNING_HEADER,
-} from '../../../../src/contracts/protocol/local-api.ts'
+} from '../../../../src/base/protocol/local-api.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
+import { runCommandLine } from '../../../../src/cli/main.ts'
 import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
 import { parseRangePlaceholder } from '../../../../src/grammar/placeholder-types.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'

@@ -4,13 +4,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { EXIT_STATUS } from '../../../../src/contracts/messages/exit-status.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/contracts/messages/problem.ts'
+import { EXIT_STATUS } from '../../../../src/base/messages/exit-status.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/base/messages/problem.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   WARNING_HEADER,
-} from '../../../../src/contracts/protocol/local-api.ts'
+} from '../../../../src/base/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'
 import { FakeDaemon, type RecordedRequest } from '../../../support/cli/daemon.ts'

@@ -6,7 +6,7 @@ import {
   stageBackupForRestore,
   stageDrillEnd,
 } from '../../../../src/cluster/backup/restore-staging.ts'
-import type { RestoreMode } from '../../../../src/contracts/protocol/restore-staging.ts'
+import type { RestoreMode } from '../../../../src/cluster/definitions/restore-staging.ts'
 import { evaluateLiveness } from '../../../../src/network/state/agent-liveness.ts'
 import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
 import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'

@@ -15,13 +15,13 @@ import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import { isBackupInLocalHistory } from '../../../../src/cluster/api/commands/restore-history.ts'
 import {
   findHistoryBackups,
   requireHistoryKeys,
   stageHistoryRestore,
 } from '../../../../src/cluster/backup/history-restore-staging.ts'
-import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { encryptEarlierChains } from '../../../../src/history/backup/encrypt-earlier.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { historyStatsRoute } from '../../../../src/contracts/history/routes.ts'
+import { historyStatsRoute } from '../../../../src/history/definitions/routes.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { createHistoryRpcServer } from '../../../../src/history/sync/rpc-handler.ts'
 

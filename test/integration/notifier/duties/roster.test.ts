@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { ALERTS_DUTY } from '../../../../src/contracts/alerts/duties.ts'
+import { ALERTS_DUTY } from '../../../../src/detect/definitions/alerts/duties.ts'
 import { AlertsDuty, PROBLEM_GRACE_MS } from '../../../../src/notifier/duties/alerts-duty.ts'
 import { DeliveryDuty, type DeliveryOutcome } from '../../../../src/notifier/duties/delivery-duty.ts'
 import { DutyRoster } from '../../../../src/notifier/duties/roster.ts'

@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
-import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../../../src/contracts/protocol/local-api.ts'
+} from '../../../../src/base/protocol/local-api.ts'
+import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { MAX_DEVICES } from '../../../../src/settings/devices/schema.ts'
 import { readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'

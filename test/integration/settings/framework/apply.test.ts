@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { AuditRecorder } from '../../../../src/access/audit/recorder.ts'
-import { formatAuditAction } from '../../../../src/contracts/events/audit.ts'
+import { formatAuditAction } from '../../../../src/access/definitions/audit-events.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { configurationCommands } from '../../../../src/settings/framework/cli/configuration-commands.ts'
 import {

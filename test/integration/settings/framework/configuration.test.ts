@@ -2,10 +2,10 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { LoginWithheldError } from '../../../../src/collect/driver.ts'
-import { configurationEditSchema } from '../../../../src/contracts/protocol/configuration-edit.ts'
 import { DeviceDirectory } from '../../../../src/poller/device-directory.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { formatApplyResult } from '../../../../src/settings/framework/configuration.ts'
+import { configurationEditSchema } from '../../../../src/settings/framework/configuration-edit.ts'
 import {
   buildJsonSchema,
   exportDocument,

@@ -1,13 +1,13 @@
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { errorToProblem } from '../../../../src/contracts/messages/error-http.ts'
-import { SETTING_WRITE_RPCS } from '../../../../src/contracts/protocol/setting-writes.ts'
+import { errorToProblem } from '../../../../src/base/messages/error-http.ts'
 import { NAMED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import {
   listSettingNames,
   registerNamedSettingRoutes,
   type SettingsDeps,
 } from '../../../../src/settings/framework/server/named-settings.ts'
+import { SETTING_WRITE_RPCS } from '../../../../src/settings/framework/setting-writes.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { listPrivilegedRoutes } from '../../../support/access-table.ts'
 import { startStore } from '../../../support/redis.ts'

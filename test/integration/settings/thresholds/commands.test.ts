@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { buildReplaceEdit } from '../../../../src/settings/framework/registry.ts'
 import { THRESHOLD_EVENT_IDS } from '../../../../src/settings/thresholds/events.ts'
 import { thresholdSetting } from '../../../../src/settings/thresholds/schema.ts'

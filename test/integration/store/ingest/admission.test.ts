@@ -1,7 +1,7 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import type { PendingAgent } from '../../../../src/settings/enrollment/schema.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'

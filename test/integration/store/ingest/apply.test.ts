@@ -6,8 +6,8 @@ import {
   parseLogEntry,
   parseStoredRowText,
   type RawStreamEntry,
-} from '../../../../src/contracts/protocol/batch.ts'
-import { isSampleInterfaceName } from '../../../../src/contracts/protocol/samples.ts'
+} from '../../../../src/base/protocol/batch.ts'
+import { isSampleInterfaceName } from '../../../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'

@@ -10,7 +10,7 @@ import {
   parseBatchPayload,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../../../src/contracts/protocol/batch.ts'
+} from '../../../../src/base/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { buildLuaLibrary } from '../../../../src/store/client/lua-library.ts'

@@ -1,13 +1,13 @@
+import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../../src/base/messages/unreachable-reasons.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import type { ControlDecisionInput } from '../../../../src/cluster/control/decide/types.ts'
 import type {
   PeerPollResult,
   RedisReport,
   SentinelReport,
   ServerReport,
-} from '../../../../src/contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../../src/contracts/messages/unreachable-reasons.ts'
-import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
+} from '../../../../src/cluster/definitions/server-report.ts'
 
 export const A = '10.0.0.5'
 export const B = '10.0.0.6'

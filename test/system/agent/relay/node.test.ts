@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { QUERY_HTTPS_PORT } from '../../../../src/contracts/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../../../src/base/protocol/local-api.ts'
 import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
 import {
   createChildProcessSupervisor,

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest'
 import { TokenUseTracker } from '../../../../src/access/api/token-use.ts'
-import { TokenUseAggregator } from '../../../../src/contracts/events/token-use-aggregator.ts'
+import { TokenUseAggregator } from '../../../../src/access/definitions/token-use-aggregator.ts'
 
 const token = { name: 'ci', created: 7 }
 const use = { token, address: '10.0.0.9', count: 1, at: 100 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { findAuditMaster, writeAuditEntries } from '../../../../src/app/cts-auth/audit.ts'
-import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { A, asMaster, member } from '../../../support/server/model/reports.ts'
 
 it('holds entries back from a master of an older release', async () => {

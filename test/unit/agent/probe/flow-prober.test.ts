@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
+import { assignmentSchema } from '../../../../src/agent/definitions/probe-assignment.ts'
 import { FlowProber } from '../../../../src/agent/probe/flow-prober.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { selectFlowProbes } from '../../../../src/cluster/probes/flow-probes.ts'
-import { assignmentSchema } from '../../../../src/contracts/protocol/probe-assignment.ts'
-import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 
 test('tells an open port from a closed one, and doubts at the first failure', async () => {
   const server = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.4')

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
-import { builtinQueries } from '../../../../src/contracts/queries/specs.ts'
 import { deriveRestParameters } from '../../../../src/grammar/rest-parameters.ts'
+import { builtinQueries } from '../../../../src/query/definitions/specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { compileGlob } from '../../../../src/text/parse/glob.ts'
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/base/messages/problem.ts'
 import { type AdminApiDeps, createAdminApi } from '../../../../src/cluster/api/admin-server.ts'
-import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
-import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/contracts/messages/problem.ts'
+import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
 const log = { error: vi.fn<(message: string) => void>() }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { listOutageNodes } from '../../../../src/contracts/alerts/earlier-releases.ts'
 import { CheckConditions } from '../../../../src/detect/alerts/checks/check-conditions.ts'
+import { listOutageNodes } from '../../../../src/detect/definitions/alerts/earlier-releases.ts'
 import { parseAlertMember } from '../../../../src/store/read/alerts.ts'
 
 const load = (condition: object) => parseAlertMember(JSON.stringify({ alertId: '1', condition })).condition

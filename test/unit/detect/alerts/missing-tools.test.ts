@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FPING_NOT_INSTALLED } from '../../../../src/contracts/protocol/missing-tools.ts'
+import { FPING_NOT_INSTALLED } from '../../../../src/agent/definitions/missing-tools.ts'
 import { monitoringCoverageCheck } from '../../../../src/detect/checks/monitoring-coverage.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { foldConditions } from '../../../../src/contracts/alerts/alert.ts'
+import { foldConditions } from '../../../../src/detect/definitions/alerts/alert.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 

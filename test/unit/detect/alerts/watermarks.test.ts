@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import * as timing from '../../../../src/contracts/alerts/timing.ts'
 import { Watermarks } from '../../../../src/detect/alerts/watermarks.ts'
+import * as timing from '../../../../src/detect/definitions/alerts/timing.ts'
 import { agent, NOW, polledDevice } from '../../../support/query/fake-reader.ts'
 
 test('a watermark counts once the checks have seen its rows, and a schedule stands in for a missing one', () => {

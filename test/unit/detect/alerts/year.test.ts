@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { toSilence } from '../../../../src/contracts/events/silence.ts'
 import { appendSilence } from '../../../../src/notifier/config/silence-edits.ts'
+import { toSilence } from '../../../../src/notifier/definitions/silence.ts'
 import { toTestTimeout } from '../../../setup/background.ts'
 import { readLimit } from '../../../support/limits.ts'
 import { simulateCluster } from '../../../support/notifier/simulated-cluster.ts'

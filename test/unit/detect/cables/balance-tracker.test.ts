@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { NO_WIRING, type Wiring } from '../../../../src/contracts/alerts/diagnosis.ts'
-import type { PacketReading, PortCounts } from '../../../../src/contracts/protocol/packet-counts.ts'
 import { BalanceTracker } from '../../../../src/detect/cables/balance-tracker.ts'
+import { NO_WIRING, type Wiring } from '../../../../src/detect/definitions/alerts/diagnosis.ts'
+import type { PacketReading, PortCounts } from '../../../../src/stats/definitions/packet-counts.ts'
 import type { CableBalance } from '../../../../src/tables/link/cable-balance.ts'
 
 const CABLE = ['spine01', 'swp1', 'leaf01', 'swp51'] as const

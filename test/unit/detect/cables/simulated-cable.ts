@@ -1,5 +1,5 @@
-import { type PortCounts, TICK_MS } from '../../../../src/contracts/protocol/packet-counts.ts'
 import { CableComparator } from '../../../../src/detect/cables/cable-comparator.ts'
+import { type PortCounts, TICK_MS } from '../../../../src/stats/definitions/packet-counts.ts'
 
 const SLOT_MS = 10
 const SLOTS_PER_TICK = TICK_MS / SLOT_MS

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { ALERTS_DUTY, type DutyStatus } from '../../../../src/contracts/alerts/duties.ts'
-import { serverStatuses } from '../../../../src/contracts/messages/server-status.ts'
-import type { ClusterView } from '../../../../src/contracts/protocol/local-api.ts'
+import { serverStatuses } from '../../../../src/base/messages/server-status.ts'
+import type { ClusterView } from '../../../../src/base/protocol/local-api.ts'
+import { ALERTS_DUTY, type DutyStatus } from '../../../../src/detect/definitions/alerts/duties.ts'
 import { listSides } from '../../../support/limits.ts'
 import {
   agent,

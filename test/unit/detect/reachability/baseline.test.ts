@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { reachabilityCheck } from '../../../../src/detect/checks/reachability.ts'
 import { LiveModel } from '../../../../src/detect/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/detect/monitor/monitor.ts'

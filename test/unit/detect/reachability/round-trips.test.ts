@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { BASELINE_REVISION_KEY } from '../../../../src/contracts/protocol/baseline.ts'
+import { BASELINE_REVISION_KEY } from '../../../../src/detect/definitions/baseline.ts'
 import { countHostSlots } from '../../../../src/network/expectations/host-census.ts'
 import { listNumbers, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'

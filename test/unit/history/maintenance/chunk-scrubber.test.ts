@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { formatWarnings } from '../../../../src/contracts/messages/query-warnings.ts'
+import { formatWarnings } from '../../../../src/base/messages/query-warnings.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { ChunkScrubber } from '../../../../src/history/maintenance/chunk-scrubber.ts'
 import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'

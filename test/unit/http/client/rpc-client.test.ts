@@ -3,7 +3,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { clusterViewSchema } from '../../../../src/contracts/cluster/cluster-view-schema.ts'
+import { clusterViewSchema } from '../../../../src/cluster/definitions/cluster-view-schema.ts'
 import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
 import { createStatsPeers } from '../../../../src/stats/peer-client.ts'
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { formatZoneWarning, toPortableTimes } from '../../../../src/cli/core/time-arguments.ts'
-import { isSilenceActive, toSilence, toSilenceJson } from '../../../../src/contracts/events/silence.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { appendSilence } from '../../../../src/notifier/config/silence-edits.ts'
 import { resolveWindow } from '../../../../src/notifier/config/silence-requests.ts'
+import { isSilenceActive, toSilence, toSilenceJson } from '../../../../src/notifier/definitions/silence.ts'
 import { parseTimeRange } from '../../../../src/query/core/time-range.ts'
 
 /** A Wednesday, ten days before Europe changes its clocks. */

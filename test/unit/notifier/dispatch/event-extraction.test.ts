@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { batchLineEncoders, type ChangeLogEntry } from '../../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../../src/base/protocol/batch.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
 
 const up = '{"interface":"swp1","type":"swp","state":"up","adminState":"up"}'

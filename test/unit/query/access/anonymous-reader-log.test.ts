@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { findClearTextLockouts, findReaderLockouts } from '../../../../src/access/api/harden.ts'
-import { progressSteps } from '../../../../src/contracts/messages/progress.ts'
 import {
   ANONYMOUS_READER_TTL_MS,
   MAX_ANONYMOUS_READERS,
-} from '../../../../src/contracts/protocol/read-access.ts'
+} from '../../../../src/access/definitions/read-access.ts'
+import { progressSteps } from '../../../../src/base/messages/progress.ts'
 import { AnonymousReaderLog } from '../../../../src/query/access/anonymous-reader-log.ts'
 
 let enrolled: Set<string>

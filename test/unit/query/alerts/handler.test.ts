@@ -1,14 +1,14 @@
 import { afterAll, describe, expect, it } from 'vitest'
+import { formatWarnings, isNotFoundWarning } from '../../../../src/base/messages/query-warnings.ts'
+import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import {
   type Alert,
   type AlertingStatus,
   withAcknowledgment,
-} from '../../../../src/contracts/alerts/alert.ts'
-import { formatWarnings, isNotFoundWarning } from '../../../../src/contracts/messages/query-warnings.ts'
-import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
-import type { StoreReader } from '../../../../src/contracts/queries/store-reader.ts'
+} from '../../../../src/detect/definitions/alerts/alert.ts'
+import type { StoreReader } from '../../../../src/query/definitions/store-reader.ts'
 import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { formatWarnings } from '../../../../src/contracts/messages/query-warnings.ts'
-import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
+import { formatWarnings } from '../../../../src/base/messages/query-warnings.ts'
+import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/history-range-scan.ts'

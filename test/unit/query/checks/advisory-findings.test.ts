@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { agent, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'

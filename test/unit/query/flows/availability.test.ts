@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { toNodeList } from '../../../../src/contracts/outages/node-list.ts'
+import { toNodeList } from '../../../../src/detect/definitions/outages/node-list.ts'
 import { followFlows } from '../../../../src/detect/outages/outage-builder.ts'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { AvailabilityMeter } from '../../../../src/query/flows/availability.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { formatWarnings } from '../../../../src/contracts/messages/query-warnings.ts'
-import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
-import type { AgentRecord } from '../../../../src/contracts/queries/store-reader.ts'
+import { formatWarnings } from '../../../../src/base/messages/query-warnings.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
+import type { AgentRecord } from '../../../../src/query/definitions/store-reader.ts'
 import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, healthy, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import {

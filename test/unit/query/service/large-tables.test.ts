@@ -1,5 +1,5 @@
 import { afterAll, expect, it, vi } from 'vitest'
-import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import type { CustomCheck } from '../../../../src/settings/custom-checks/schema.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { decodeCursor } from '../../../../src/query/core/page-cursor.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { queryWarnings } from '../../../../src/contracts/messages/query-warnings.ts'
-import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
+import { queryWarnings } from '../../../../src/base/messages/query-warnings.ts'
+import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {

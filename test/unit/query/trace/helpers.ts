@@ -1,4 +1,4 @@
-import type { MessageJson } from '../../../../src/contracts/messages/catalog.ts'
+import type { MessageJson } from '../../../../src/base/messages/catalog.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'

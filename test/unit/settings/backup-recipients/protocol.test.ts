@@ -1,6 +1,6 @@
 import { fastify } from 'fastify'
 import { expect, test } from 'vitest'
-import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { registerNamedSettingRoutes } from '../../../../src/settings/framework/server/named-settings.ts'
 import { A, B, member } from '../../../support/server/model/reports.ts'
 

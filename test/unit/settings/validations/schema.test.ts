@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { changeToEvent } from '../../../../src/contracts/events/events.ts'
+import { changeToEvent } from '../../../../src/detect/definitions/events/events.ts'
 import {
   isValidationDue,
   type ValidationResult,

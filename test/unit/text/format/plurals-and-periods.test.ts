@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
 import { ensurePeriod, stripPeriod } from '../../../../src/text/format/plurals-and-periods.ts'
 
 it.each([

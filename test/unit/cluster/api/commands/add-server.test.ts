@@ -1,4 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
+import { EXIT_STATUS } from '../../../../../src/base/messages/exit-status.ts'
+import { type ProgressStep, progressSteps } from '../../../../../src/base/messages/progress.ts'
+import { unreachableReasons } from '../../../../../src/base/messages/unreachable-reasons.ts'
 import { applyServerList, type ServerListChange } from '../../../../../src/cluster/api/commands/add-server.ts'
 import type { AdminCommandDeps } from '../../../../../src/cluster/api/core/deps.ts'
 import type { ProposalOutcome } from '../../../../../src/cluster/control/decide/proposal-outcome.ts'
@@ -6,11 +10,7 @@ import type {
   ClusterChangeProposal,
   PeerPollResult,
   ServerReport,
-} from '../../../../../src/contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
-import { EXIT_STATUS } from '../../../../../src/contracts/messages/exit-status.ts'
-import { type ProgressStep, progressSteps } from '../../../../../src/contracts/messages/progress.ts'
-import { unreachableReasons } from '../../../../../src/contracts/messages/unreachable-reasons.ts'
+} from '../../../../../src/cluster/definitions/server-report.ts'
 import {
   A,
   B,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
+import { progressSteps } from '../../../../../src/base/messages/progress.ts'
 import { repairDamagedData } from '../../../../../src/cluster/api/commands/repair-data.ts'
-import type { OwedData } from '../../../../../src/contracts/cluster/data-version.ts'
-import type { ServerReport } from '../../../../../src/contracts/cluster/server-report.ts'
-import { progressSteps } from '../../../../../src/contracts/messages/progress.ts'
+import type { OwedData } from '../../../../../src/cluster/definitions/data-version.ts'
+import type { ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import { A, B, C, member, redis, view } from '../../../../support/server/model/reports.ts'
 
 /** Runs the command on fake servers: A and B have given up their data, and C is gone. */

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
+import { unreachableReasons } from '../../../../../src/base/messages/unreachable-reasons.ts'
 import { trustServer } from '../../../../../src/cluster/api/commands/trust-server.ts'
 import { PeerUnreachableError } from '../../../../../src/cluster/peers/certificate-pinning.ts'
-import { unreachableReasons } from '../../../../../src/contracts/messages/unreachable-reasons.ts'
 
 const server = '10.0.0.7'
 

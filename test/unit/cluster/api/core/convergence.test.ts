@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { findNonConvergenceReason } from '../../../../../src/cluster/api/core/convergence.ts'
-import type { ServerReport } from '../../../../../src/contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
+import type { ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import { configuredServer } from '../../../../support/server/model/reports.ts'
 
 const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import { decideKeyStep, evaluateClusterKey } from '../../../../../src/cluster/control/decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
-import type { ClusterKeyReport } from '../../../../../src/contracts/cluster/cluster-key.ts'
-import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
+import type { ClusterKeyReport } from '../../../../../src/cluster/definitions/cluster-key.ts'
 import {
   A,
   asMaster,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import {
   findProposalOutcome,
   listJoiningServers,
@@ -7,8 +8,7 @@ import {
 import type {
   ClusterChangeProposal,
   ServerReport,
-} from '../../../../../src/contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
+} from '../../../../../src/cluster/definitions/server-report.ts'
 import {
   A,
   asMaster,

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
+import { PROTOCOL_VERSIONS } from '../../../../../src/base/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
-import type { RedisReport } from '../../../../../src/contracts/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
-import { PROTOCOL_VERSIONS } from '../../../../../src/contracts/protocol/version.ts'
+import type { RedisReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import {
   A,
   asMaster,

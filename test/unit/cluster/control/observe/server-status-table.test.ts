@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/cts-auth/health-snapshot.ts'
+import { serverStatuses } from '../../../../../src/base/messages/server-status.ts'
 import {
   formatPendingChanges,
   listPendingChanges,
@@ -14,11 +15,10 @@ import {
   formatServerTable,
   toServersJson,
 } from '../../../../../src/cluster/control/observe/server-status-table.ts'
+import type { PeerPollResult } from '../../../../../src/cluster/definitions/server-report.ts'
 import { checkClusterHealth } from '../../../../../src/cluster/health/cluster-check.ts'
 import { evaluateProbe } from '../../../../../src/cluster/health/probes.ts'
 import { loadOrCreateTlsIdentity } from '../../../../../src/cluster/pki/identity.ts'
-import type { PeerPollResult } from '../../../../../src/contracts/cluster/server-report.ts'
-import { serverStatuses } from '../../../../../src/contracts/messages/server-status.ts'
 import { getWriteOutageReason } from '../../../../../src/notifier/write-state.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import {

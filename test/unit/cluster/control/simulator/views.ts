@@ -7,7 +7,7 @@ import type {
   PeerPollResult,
   RedisReport,
   ServerReport,
-} from '../../../../../src/contracts/cluster/server-report.ts'
+} from '../../../../../src/cluster/definitions/server-report.ts'
 import {
   A,
   B,

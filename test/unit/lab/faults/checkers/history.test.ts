@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../../../lab/cluster/server.ts'
 import { HistoryChecker } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
-import { batchLineEncoders } from '../../../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../../src/base/protocol/batch.ts'
 import { HistoryDb } from '../../../../../src/history/storage/history-db.ts'
 
 let folder: string

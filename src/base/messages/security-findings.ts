@@ -1,0 +1,185 @@
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { FIXED_BY_HARDEN } from './hardening.ts'
+import {
+  booleanFactSchema,
+  nameListSchema,
+  numberFactSchema,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from './schemas.ts'
+
+const servers = { servers: nameListSchema }
+/** The first few hostnames, and the number of hosts omitted. */
+const hosts = { hosts: textListSchema, more: numberFactSchema }
+const formatHosts = (f: { readonly hosts: readonly string[]; readonly more: number }) =>
+  f.hosts.join(', ') + (f.more > 0 ? ` and ${f.more} more` : '')
+
+/** The findings of `netq config ts show security`: each is a weakness with its consequence, or an unknown. */
+export const securityFindings = defineCatalog({
+  'open-read-access': fixedMessage(
+    'Read access is open. Any host that reaches port 9002 can read all telemetry and history, including the running configurations, and run SQL.',
+  ),
+  'open-enrollment': defineMessage(
+    { canRead: booleanFactSchema },
+    (f) =>
+      `Enrollment is open. Any host can enroll${f.canRead ? ', report false data, and read all telemetry as an enrolled node' : ' and report false data'}.`,
+  ),
+  'open-store-access': fixedMessage(
+    'Store access is open. Anyone with the key prefix, which is in every unencrypted backup and on every former server, can read and change telemetry.',
+  ),
+  'store-access-ignored': defineMessage(
+    servers,
+    (f) =>
+      `Store access is not enforced on ${f.servers.join(', ')}, whose release lets anyone with the key prefix in.`,
+  ),
+  'store-access-unconfirmed': defineMessage(
+    servers,
+    (f) => `Store access is set to enrolled, but that is not confirmed on ${f.servers.join(', ')}.`,
+  ),
+  'clear-text-permitted': fixedMessage(
+    'Clear text is allowed. An eavesdropper between the servers can read the store and capture the replication passwords.',
+  ),
+  'clear-text-unconfirmed': defineMessage(
+    servers,
+    (f) => `Clear text is set to refused, but that is not confirmed on ${f.servers.join(', ')}.`,
+  ),
+  'hosts-without-secret': defineMessage(
+    hosts,
+    (f) =>
+      `Hosts without an agent secret: ${formatHosts(f)}. Another agent can take such a hostname if it knows the agent's ID or, while enrollment is open, after 90 s of silence.`,
+  ),
+  'hosts-known-by-address': defineMessage(
+    hosts,
+    (f) =>
+      `Hosts whose queries are recognized by address alone: ${formatHosts(f)}. Any host that takes or shares such an address can read all telemetry.`,
+  ),
+  'tokens-without-expiry': defineMessage(
+    { names: textListSchema },
+    (f) => `API tokens without an expiry: ${f.names.join(', ')}. A leaked token works until it is deleted.`,
+  ),
+  'backups-not-encrypted': fixedMessage(
+    'Backups are not encrypted. Any copy reveals the telemetry, the device configurations and the secrets of the notification channels.',
+  ),
+  'unencrypted-backups-remain': defineMessage(
+    servers,
+    (f) =>
+      `Unencrypted backups remain on ${f.servers.join(', ')}, with the secrets of the notification channels.`,
+  ),
+  'unencrypted-history-remains': defineMessage(
+    servers,
+    (f) => `Unencrypted history backups remain on ${f.servers.join(', ')}, with the device configurations.`,
+  ),
+  'generated-certificate': defineMessage(
+    servers,
+    (f) =>
+      `The console and the REST API use a generated certificate on ${f.servers.join(', ')}. Browsers cannot verify it, so users may accept an impostor's.`,
+  ),
+  'certificate-expiry': defineMessage(
+    { server: safeNameSchema, validUntil: numberFactSchema, hasExpired: booleanFactSchema },
+    (f) =>
+      `The installed certificate of ${f.server} ${f.hasExpired ? 'expired' : 'expires'} at ${formatIsoSeconds(f.validUntil * 1000)}. Clients reject an expired certificate.`,
+  ),
+  'cluster-key-exposed': defineMessage(
+    { formerMembers: textListSchema },
+    (f) =>
+      `The cluster key has not been rotated since ${f.formerMembers.join(', ')} left. A former member's passwords for replication and Sentinel still work.`,
+  ),
+  'key-rotation-unfinished': fixedMessage(
+    'A rotation of the cluster key has not finished. The passwords of the old key still work.',
+  ),
+  'redis-not-restarted': defineMessage(
+    servers,
+    (f) =>
+      `Redis or Sentinel still runs with earlier settings on ${f.servers.join(', ')}. After an upgrade, it shares a user with netqd and the console until it restarts.`,
+  ),
+  'audit-not-forwarded': fixedMessage(
+    'The audit log is not forwarded. Someone with root on a telemetry server can erase it.',
+  ),
+  'audit-forwarding-fails': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Forwarding the audit log fails (${f.problem}). New entries exist only on the telemetry servers.`,
+  ),
+  'audit-forwarded-in-clear': fixedMessage(
+    'The audit log is forwarded without TLS. An attacker on the path can read or change its entries.',
+  ),
+  'servers-outdated': defineMessage(
+    servers,
+    (f) =>
+      `Servers of an older release: ${f.servers.join(', ')}. They answer queries from anyone, whatever the read access setting.`,
+  ),
+  'servers-unchecked': defineMessage(
+    servers,
+    (f) => `Servers that cannot be reached, and were not checked: ${f.servers.join(', ')}.`,
+  ),
+  'settings-unreadable': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `The current settings cannot be checked on this server: ${f.problem}.`,
+  ),
+})
+
+export type SecurityFinding = CatalogValue<typeof securityFindings>
+
+const FORWARD_AUDIT_COMMAND = 'netq config ts set audit-syslog <ip> protocol tls ca <file>'
+
+/** `unknown` findings are the things that could not be checked. */
+const REMEDIES: Readonly<
+  Record<SecurityFinding['code'], readonly [status: 'weak' | 'unknown', fix: string]>
+> = {
+  'open-read-access': ['weak', 'netq config ts set read-access enrolled'],
+  'open-enrollment': ['weak', 'netq config ts set enrollment token'],
+  'open-store-access': ['weak', 'netq config ts set store-access enrolled'],
+  'store-access-ignored': ['weak', 'upgrade netq-agent and netq-ts on them'],
+  'store-access-unconfirmed': ['unknown', 'netq config ts show server'],
+  'clear-text-permitted': ['weak', 'netq config ts set clear-text refused'],
+  'clear-text-unconfirmed': ['unknown', 'netq config ts show clear-text'],
+  'hosts-without-secret': [
+    'weak',
+    'upgrade each node and give it a unique hostname; if it is gone: netq decommission <hostname>',
+  ],
+  'hosts-known-by-address': [
+    'weak',
+    'upgrade each node and give it a unique hostname, or: netq config ts set read-access token',
+  ],
+  'tokens-without-expiry': [
+    'weak',
+    'netq config ts add api-token <new-name> expires 90d, and then: netq config ts del api-token <name>',
+  ],
+  'backups-not-encrypted': ['weak', 'netq config ts add backup-recipient <name> key <public-key>'],
+  'unencrypted-backups-remain': ['weak', 'on each of them: netq config ts backup'],
+  'unencrypted-history-remains': ['weak', 'on each of them, with netq 0.3.0 or later: netq config ts backup'],
+  'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
+  'certificate-expiry': ['weak', 'on that server: netq config ts add certificate <file> key <key-file>'],
+  'cluster-key-exposed': ['weak', 'netq config ts rotate key'],
+  'key-rotation-unfinished': ['weak', 'resolve what it waits for, as shown by: netq config ts show server'],
+  'redis-not-restarted': ['weak', 'replicas restart by themselves; on the master: netq config ts step-down'],
+  'audit-not-forwarded': ['weak', FORWARD_AUDIT_COMMAND],
+  'audit-forwarding-fails': [
+    'weak',
+    'restore the syslog server, and verify with: netq config ts show audit-syslog',
+  ],
+  'audit-forwarded-in-clear': ['weak', FORWARD_AUDIT_COMMAND],
+  'servers-outdated': ['weak', 'upgrade the packages netq-agent and netq-ts on them'],
+  'servers-unchecked': ['unknown', 'netq config ts show server'],
+  'settings-unreadable': ['unknown', 'netq config ts show server config'],
+}
+
+export function toSecurityFindingJson(finding: SecurityFinding): object {
+  const [status, fix] = REMEDIES[finding.code]
+  return { ...securityFindings.toMessage(finding), status, fix }
+}
+
+export function formatSecurityReport(findings: readonly SecurityFinding[]): string {
+  if (findings.length === 0) return 'No weak settings were found.\n'
+  const paragraphs = findings.map((finding) => {
+    const [status, fix] = REMEDIES[finding.code]
+    const label = status === 'weak' ? 'Fix' : 'Check'
+    return `${status.toUpperCase()}: ${securityFindings.format(finding)}\n  ${label}: ${fix}\n`
+  })
+  if (findings.some(({ code }) => FIXED_BY_HARDEN.includes(code)))
+    paragraphs.push(
+      'To restrict enrollment, read access, store access and clear text in one step, start with: netq config ts harden dry-run\n',
+    )
+  return paragraphs.join('\n')
+}

@@ -1,0 +1,58 @@
+import { z } from 'zod'
+import { counterSchema, safeTextSchema, textListSchema } from '../../../base/messages/schemas.ts'
+import { namedRecordSchema, type SettingStorage } from '../../../settings/framework/named-setting.ts'
+import type { PlannedChange } from './change.ts'
+import { FINDING_STATUSES, GATE_VERDICTS, type GateReport, SECTION_NAMES } from './report.ts'
+
+const section = z.enum(SECTION_NAMES)
+const verdict = z.enum(GATE_VERDICTS)
+
+export const gateReportSchema: z.ZodType<GateReport> = z.object({
+  verdict,
+  time: z.number(),
+  sections: z
+    .array(
+      z.object({
+        section,
+        verdict,
+        failed: counterSchema,
+        unknown: counterSchema,
+        expected: counterSchema,
+        noted: counterSchema,
+      }),
+    )
+    .max(SECTION_NAMES.length),
+  findings: z
+    .array(
+      z.object({
+        section,
+        status: z.enum(FINDING_STATUSES),
+        kind: safeTextSchema,
+        hostname: safeTextSchema,
+        what: safeTextSchema,
+        detail: safeTextSchema,
+        note: safeTextSchema,
+      }),
+    )
+    .max(1000),
+  unmatched: textListSchema,
+})
+
+export const changeSetting: SettingStorage<PlannedChange> = {
+  noun: 'change',
+  showCommand: 'netq change list',
+  key: 'planned-changes',
+  restore: 'adopt',
+  peer: { add: 'add-change', replace: 'replace-change', delete: 'del-change', property: 'change' },
+  schema: namedRecordSchema.extend({
+    time: z.number(),
+    nodes: safeTextSchema.optional(),
+    hasSilence: z.boolean(),
+    comment: safeTextSchema.optional(),
+    expect: textListSchema,
+    ignore: textListSchema,
+    report: gateReportSchema.optional(),
+  }),
+  maxRecords: 200,
+  compare: (a, b) => b.time - a.time,
+}

@@ -1,0 +1,12 @@
+/** The routes of netq-history, on its Unix socket. */
+
+import type { Route } from '../../base/protocol/route.ts'
+
+/** Answers a peer's HistoryPeerRequest, which cts-auth passes on. */
+export const readHistoryRoute = { path: '/v1/past' } satisfies Route
+
+/** Responds with HistoryStats. */
+export const historyStatsRoute = { path: '/v1/past/figures' } satisfies Route
+
+/** Reports a corrupt chunk by its ID, and responds once the chunk is excluded. */
+export const reportCorruptChunkRoute = { path: '/v1/past/damaged' } satisfies Route
