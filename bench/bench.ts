@@ -1,5 +1,5 @@
 import { buildCommit } from '../lab/cluster/commit-build.ts'
-import { errorMessage } from '../src/platform/log.ts'
+import { errorMessage } from '../src/base/platform/log.ts'
 import { agent } from './agent.ts'
 import { runSyntheticNodes } from './agents-child.ts'
 import { alerts } from './alerts.ts'

@@ -13,7 +13,7 @@ import {
 } from '../lab/cluster/netns.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { readSecrets } from '../src/config/secrets.ts'
+import { readSecrets } from '../src/base/config/secrets.ts'
 import { buildStoreKeys } from '../src/store/client/keys.ts'
 import type { BenchReport } from './report.ts'
 

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { pollOnce } from '../lab/replay/poll-once.ts'
 import { type RecordedCommands, RecordedRunner } from '../lab/replay/recorded-runner.ts'
+import { stripDomain } from '../src/base/text/net/neighbor-identity.ts'
 import type { TableReading } from '../src/collect/driver.ts'
 import { VENDORS } from '../src/collect/vendors/index.ts'
 import type { Vendor } from '../src/collect/vendors/vendor.ts'
@@ -16,7 +17,6 @@ import { parseVlanList } from '../src/collect/vendors/vlans.ts'
 import { CommandSession } from '../src/poller/commands/session.ts'
 import { POLL_INTERVALS_MS } from '../src/poller/definitions/poll-status.ts'
 import { type Row, toListItems } from '../src/tables/core/table.ts'
-import { stripDomain } from '../src/text/net/neighbor-identity.ts'
 
 type Fact = Readonly<Record<string, unknown>>
 type Recording = Readonly<Record<string, { readonly os: string; readonly commands: RecordedCommands }>>

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { until } from '../lab/util/until.ts'
-import { resolvePaths } from '../src/platform/paths.ts'
+import { resolvePaths } from '../src/base/platform/paths.ts'
 
 export const HOST = 'leaf01'
 

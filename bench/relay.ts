@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
 import { readMemory } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
-import { createChildProcessSupervisor } from '../src/platform/daemon/supervisor.ts'
+import { createChildProcessSupervisor } from '../src/base/platform/daemon/supervisor.ts'
 import { PROGRAM, withFormedCluster } from './clusters.ts'
 import type { Bench } from './report.ts'
 

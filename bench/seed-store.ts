@@ -1,6 +1,6 @@
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { callDaemon } from '../src/http/client/rpc-client.ts'
+import { callDaemon } from '../src/base/http/client/rpc-client.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 import type { NodeTables } from './clos.ts'

@@ -1,7 +1,7 @@
 import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
+import { errorMessage } from '../src/base/platform/log.ts'
 import type { AlertCondition } from '../src/detect/definitions/alerts/condition.ts'
 import { formatTestId } from '../src/detect/definitions/alerts/continuous-checks.ts'
-import { errorMessage } from '../src/platform/log.ts'
 import { checkSpecs } from '../src/query/definitions/check-specs.ts'
 import { sendQuery } from './checks.ts'
 import type { Bench } from './report.ts'

@@ -1,4 +1,4 @@
-/** Samples the sockets with the V8 flags of src/cmd/netq-agent.ts, and prints the cost. */
+/** Samples the sockets with the V8 flags of src/app/main/netq-agent.ts, and prints the cost. */
 
 import { setFlagsFromString } from 'node:v8'
 
@@ -6,7 +6,7 @@ setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1 --no-turbof
 const { SOCKET_SAMPLE_INTERVAL_MS, SocketSummary } = await import('../src/agent/sockets/socket-summary.ts')
 const { RetransmissionSummary } = await import('../src/agent/sockets/retransmission-summary.ts')
 // The agent has loaded it for its other netlink sockets.
-await (await import('../src/platform/native/ffi.ts')).loadSocketCalls()
+await (await import('../src/base/platform/native/ffi.ts')).loadSocketCalls()
 
 const trials = Number(process.argv[2])
 const isForFlows = process.argv[3] === 'flows'

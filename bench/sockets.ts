@@ -2,7 +2,7 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { TCP_STATES, visitTcpSockets } from '../src/platform/native/tcp-sockets.ts'
+import { TCP_STATES, visitTcpSockets } from '../src/base/platform/native/tcp-sockets.ts'
 import type { Bench } from './report.ts'
 
 const SOCKETS = 50_000

@@ -7,9 +7,9 @@ import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
+import { resolvePaths } from '../src/base/platform/paths.ts'
 import { batchLineEncoders } from '../src/base/protocol/batch.ts'
 import { ThresholdSource } from '../src/detect/thresholds/threshold-source.ts'
-import { resolvePaths } from '../src/platform/paths.ts'
 import {
   type DocumentKind,
   encodeSampleDocument,

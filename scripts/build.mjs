@@ -1,5 +1,5 @@
 /**
- * Bundles src/cmd/<name>.ts, the lab and the benchmarks into dist/<name>.js (netq.cjs for the CLI), and the
+ * Bundles src/app/main/<name>.ts, the lab and the benchmarks into dist/<name>.js (netq.cjs for the CLI), and the
  * web console into dist/web.
  */
 import { createHash } from 'node:crypto'
@@ -123,7 +123,7 @@ export async function build(root) {
 
 /** The files that are copied, not bundled, with their names in dist/. */
 const COPIED_FILES = {
-  'src/cmd/netq-standby.pl': 'netq-standby.pl',
+  'src/app/main/netq-standby.pl': 'netq-standby.pl',
   'lab/demo/recorded/fabric.jsonl': 'demo-recording.jsonl',
 }
 
@@ -321,7 +321,7 @@ export function listProgramFiles(name) {
 const listOutputs = (entries) => entries.map(bundleName).flatMap(listProgramFiles)
 
 /**
- * Entry points outside src/cmd, with the name of each one's bundle.
+ * Entry points outside src/app/main, with the name of each one's bundle.
  * @type {Readonly<Record<string, string>>}
  */
 const LAB_PROGRAMS = {
@@ -348,8 +348,8 @@ const bundleName = (entry) => LAB_PROGRAMS[entry] ?? basename(entry, '.ts')
 
 /** @param {string} root */
 function listEntries(root) {
-  const programs = readdirSync(join(root, 'src/cmd')).filter((name) => name.endsWith('.ts'))
-  return [...programs.sort().map((name) => `src/cmd/${name}`), ...Object.keys(LAB_PROGRAMS)]
+  const programs = readdirSync(join(root, 'src/app/main')).filter((name) => name.endsWith('.ts'))
+  return [...programs.sort().map((name) => `src/app/main/${name}`), ...Object.keys(LAB_PROGRAMS)]
 }
 
 /**

@@ -4,13 +4,13 @@ import { createHash } from 'node:crypto'
 import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, parse } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { resolvePaths } from '../src/platform/paths.ts'
+import { resolvePaths } from '../src/base/platform/paths.ts'
 import {
   filterServices,
   getServiceDeclaration,
   listServicesInStopOrder,
   type ServiceName,
-} from '../src/platform/service-catalog.ts'
+} from '../src/base/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../src/stats/influx/config.ts'
 import { listProgramFiles } from './build.mjs'
 import {
@@ -46,7 +46,7 @@ export type Package = (typeof packages)[number]
 export const toDebianVersion = (version: string): string => `1:${version}`
 
 const listServices = (name: Package) => filterServices((declared) => declared.package === name)
-/** All other programs of src/cmd belong to netq-ts. */
+/** All other programs of src/app/main belong to netq-ts. */
 const agentPrograms = [
   'netq.cjs',
   'netq-container.js',
@@ -92,7 +92,7 @@ export function expandServices(name: Package, text: string): string {
 /** Writes a package's files, except for DEBIAN/, into a staging directory. */
 export function stagePackage(name: Package, staging: string, build: Build): void {
   const { root, cpu, cache } = build
-  const all = globSync('*.ts', { cwd: join(root, 'src/cmd') }).map((file) =>
+  const all = globSync('*.ts', { cwd: join(root, 'src/app/main') }).map((file) =>
     file === 'netq.ts' ? 'netq.cjs' : file.replace(/\.ts$/, '.js'),
   )
   const programs = all.filter((file) => agentPrograms.includes(file) === (name === 'netq-agent')).sort()

@@ -4,7 +4,7 @@ import type { FabricNetwork } from '../../lab/fabric/network.ts'
 import type { NodeScripts } from '../../lab/fabric/outages.ts'
 import { repairRouterMacs } from '../../lab/fabric/router-mac-repair.ts'
 import { until } from '../../lab/util/until.ts'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { listLostPairs, type PingPair } from './ping-mesh.ts'
 import type { Page, PrometheusStack } from './stack.ts'
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../../lab/cluster/cluster.ts'
 import { readMemory, readPid, startCpuMeter } from '../../lab/cluster/process-usage.ts'
-import { attempt } from '../../src/attempt.ts'
+import { attempt } from '../../src/base/attempt.ts'
 import type { BenchReport } from '../report.ts'
 import type { Contest } from './trials.ts'
 

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { formCluster } from '../cluster/form.ts'
 import { findPortsInUse } from '../cluster/preflight.ts'

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { readSecrets } from '../../src/config/secrets.ts'
+import { readSecrets } from '../../src/base/config/secrets.ts'
 import { connectAsAdmin } from '../../src/store/client/admin-connection.ts'
 import type { LabServer } from './server.ts'
 

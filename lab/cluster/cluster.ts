@@ -1,8 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { createChildProcessSupervisor, type ServiceSupervisor } from '../../src/platform/daemon/supervisor.ts'
-import { BUNDLE_DIR } from '../../src/platform/install-location.ts'
-import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
+import {
+  createChildProcessSupervisor,
+  type ServiceSupervisor,
+} from '../../src/base/platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../src/base/platform/install-location.ts'
+import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
 import { until } from '../util/until.ts'
 import { type CommandOutput, type RunningCommand, runNetqInProcess, spawnCommand } from './run-cli.ts'
 import { LabServer, stopServers } from './server.ts'

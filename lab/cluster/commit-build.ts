@@ -1,10 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { readFileIfExists } from '../../src/platform/files.ts'
-import { PACKAGE_ROOT } from '../../src/platform/install-location.ts'
-import type { ServiceName } from '../../src/platform/service-catalog.ts'
-import { getServiceDeclaration } from '../../src/platform/service-catalog.ts'
+import { readFileIfExists } from '../../src/base/platform/files.ts'
+import { PACKAGE_ROOT } from '../../src/base/platform/install-location.ts'
+import type { ServiceName } from '../../src/base/platform/service-catalog.ts'
+import { getServiceDeclaration } from '../../src/base/platform/service-catalog.ts'
 import { ensureLabCache } from '../machines/base-image.ts'
 
 /** An earlier commit, built with its own scripts and locked dependencies. */

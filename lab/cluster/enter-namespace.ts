@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
-import { useAndClose } from '../../src/platform/files.ts'
-import { loadLibc } from '../../src/platform/native/ffi.ts'
+import { useAndClose } from '../../src/base/platform/files.ts'
+import { loadLibc } from '../../src/base/platform/native/ffi.ts'
 
 const CLONE_NEWNET = 0x40000000
 

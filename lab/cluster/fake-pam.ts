@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { quoteForShell } from '../../src/platform/install-location.ts'
-import type { InstallPaths } from '../../src/platform/paths.ts'
+import { quoteForShell } from '../../src/base/platform/install-location.ts'
+import type { InstallPaths } from '../../src/base/platform/paths.ts'
 
 export const PASSWORD = 'geheim "ß" $x'
 

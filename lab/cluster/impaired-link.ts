@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, read, writeSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { loadLibc } from '../../src/platform/native/ffi.ts'
+import { loadLibc } from '../../src/base/platform/native/ffi.ts'
 import { enterNetworkNamespace } from './enter-namespace.ts'
 import type { LabNetwork } from './netns.ts'
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
-import { readFileIfExists } from '../../src/platform/files.ts'
+import type { ServiceName } from '../../src/base/platform/daemon/supervisor.ts'
+import { readFileIfExists } from '../../src/base/platform/files.ts'
 import type { LabServer } from './server.ts'
 
 /** A process's CPU time, including exited children, and its current and peak RSS. */

@@ -1,17 +1,17 @@
 import { mkdirSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { callDaemon } from '../../src/http/client/rpc-client.ts'
+import { callDaemon } from '../../src/base/http/client/rpc-client.ts'
 import {
   BUNDLE_DIR,
   createChildProcessSupervisor,
   listStartedServices,
   type ServiceName,
   type ServiceSupervisor,
-} from '../../src/platform/daemon/supervisor.ts'
-import { replaceFile } from '../../src/platform/files.ts'
-import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
-import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
+} from '../../src/base/platform/daemon/supervisor.ts'
+import { replaceFile } from '../../src/base/platform/files.ts'
+import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
+import { filterServices, listServicesInStopOrder } from '../../src/base/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { isAnotherTerminalJob, killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'

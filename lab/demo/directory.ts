@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/install-location.ts'
-import { errorMessage } from '../../src/platform/log.ts'
+import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/base/platform/install-location.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 
 /**
  * Where `--check`, `--recorded` or `--ha` runs: below the demo's directory, unless that is too long for the

@@ -2,9 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync, symlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, relative } from 'node:path'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
-import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
-import { readFileIfExists } from '../../src/platform/files.ts'
+import type { ServiceName } from '../../src/base/platform/daemon/supervisor.ts'
+import { readFileIfExists } from '../../src/base/platform/files.ts'
 import {
   BUNDLE_DIR,
   belongsToAnotherUser,
@@ -14,9 +13,10 @@ import {
   INSTALLATION_KIND,
   PACKAGE_ROOT,
   quoteForShell,
-} from '../../src/platform/install-location.ts'
-import { errorMessage } from '../../src/platform/log.ts'
-import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
+} from '../../src/base/platform/install-location.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
+import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import {
   INFLUX_BACKUP_PORT,
   INFLUX_HTTP_PORT,

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { Progress } from '../demo/progress.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'

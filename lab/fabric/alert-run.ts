@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { expectSuccess } from '../cluster/form.ts'
 import type { LabServer } from '../cluster/server.ts'

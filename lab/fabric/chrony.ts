@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** A real TCP server and client in the default fabric. They end with their nodes. */
 
-import { quoteForShell } from '../../src/platform/install-location.ts'
+import { quoteForShell } from '../../src/base/platform/install-location.ts'
 import type { FabricNetwork } from './network.ts'
 
 export const DATABASE = {

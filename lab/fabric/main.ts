@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { formCluster } from '../cluster/form.ts'
 import { createNamespacedCluster } from '../cluster/netns.ts'
 import { formatHints } from '../demo/hints.ts'

@@ -1,4 +1,4 @@
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import type { Random } from '../faults/random.ts'
 import { waitForProbes } from './agent-probes.ts'
 import { churnFabric } from './churn.ts'

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { resolvePaths } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
 import { sendTrapsTo } from '../snmp/link-traps.ts'
 import { prepareSnmpNode, START_SNMPD_SCRIPT } from '../snmp/snmp-node.ts'

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
-import { BackgroundLoop } from '../../src/platform/daemon/background-loop.ts'
-import { createLog } from '../../src/platform/log.ts'
+import { BackgroundLoop } from '../../src/base/platform/daemon/background-loop.ts'
+import { createLog } from '../../src/base/platform/log.ts'
 import type { FabricNetwork } from './network.ts'
 
 /** The time that BGP may take to converge after a fault is healed. */

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { listStartedServices } from '../../src/platform/daemon/supervisor.ts'
+import { listStartedServices } from '../../src/base/platform/daemon/supervisor.ts'
 import { openAdminConnection } from '../cluster/admin-connection.ts'
 import { readPid, readUsage } from '../cluster/process-usage.ts'
 import type { LabServer } from '../cluster/server.ts'

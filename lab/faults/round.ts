@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { until } from '../util/until.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'
 import type { CheckResult, RoundChecker } from './checkers/checker.ts'

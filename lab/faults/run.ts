@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { buildCommit } from '../cluster/commit-build.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'

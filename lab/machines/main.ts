@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { Progress } from '../demo/progress.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { ensureBaseImage, findMachineBlocker, OPERATOR } from './base-image.ts'

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { FIRST_EXTENDED_SEED } from './network/mix.ts'
 
 export interface RandomLabOptions {

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import { describePlan } from './network/plan.ts'
 import type { Trial } from './recording.ts'
 import { type Failure, formatSignature, type Outcome } from './score/outcome.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
+import type { ServiceName } from '../../src/base/platform/daemon/supervisor.ts'
 import { LabNetwork } from '../cluster/netns.ts'
 import { runNetqInProcess } from '../cluster/run-cli.ts'
 import { LabServer } from '../cluster/server.ts'

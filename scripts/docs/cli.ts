@@ -1,3 +1,5 @@
+import { isLateKeyword } from '../../src/base/grammar/late-keywords.ts'
+import { parseRangePlaceholder } from '../../src/base/grammar/placeholder-types.ts'
 import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
@@ -9,8 +11,6 @@ import {
   getValueHelp,
 } from '../../src/cli/core/command.ts'
 import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
-import { isLateKeyword } from '../../src/grammar/late-keywords.ts'
-import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
 import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'

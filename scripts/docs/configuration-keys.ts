@@ -1,6 +1,6 @@
 /** The text of the configuration reference. Types, ranges and defaults come from the parsers. */
 
-import type { NetqConfig } from '../../src/config/netq-yml.ts'
+import type { NetqConfig } from '../../src/base/config/netq-yml.ts'
 import type { NotifierSettings } from '../../src/notifier/config/parse.ts'
 import { SEVERITIES } from '../../src/notifier/definitions/notifications.ts'
 import { EVENT_TYPES } from '../../src/tables/core/table.ts'

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { netqFileSchema, readNetqConfig } from '../../src/config/netq-yml.ts'
-import { LEGACY_SECTIONS } from '../../src/config/yaml-validation.ts'
+import { netqFileSchema, readNetqConfig } from '../../src/base/config/netq-yml.ts'
+import { LEGACY_SECTIONS } from '../../src/base/config/yaml-validation.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../src/notifier/config/parse.ts'
-import { resolvePaths } from '../../src/platform/paths.ts'
 import { notifierFileSchema } from '../../src/settings/notifier/schema.ts'
 import {
   CONFIG_SECTIONS,

@@ -1,7 +1,7 @@
 /** `npm run docs` writes the lists of src/settings/generated, and the generated pages of docs/reference. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readFileIfExists } from '../../src/platform/files.ts'
+import { readFileIfExists } from '../../src/base/platform/files.ts'
 import { GENERATED_SETTING_LISTS } from './setting-lists.ts'
 
 async function writeFiles(

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { readFileIfExists } from '../../src/platform/files.ts'
+import { readFileIfExists } from '../../src/base/platform/files.ts'
 import { SETTING_DIRECTORIES } from '../../src/settings/index.ts'
 
 const SETTINGS_PATH = join(import.meta.dirname, '../../src/settings')

@@ -1,6 +1,6 @@
+import type { Logger } from '../base/platform/log.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
 import { PROTOCOL_VERSION } from '../base/protocol/version.ts'
-import type { Logger } from '../platform/log.ts'
-import type { InstallPaths } from '../platform/paths.ts'
 import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
 import { SAMPLE_INTERVALS_MS } from '../stats/definitions/samples.ts'
 import { VERSION } from '../version.ts'

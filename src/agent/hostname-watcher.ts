@@ -1,5 +1,5 @@
-import { describeError, type Logger } from '../platform/log.ts'
-import { isDefaultHostname, normalizeHostname } from '../text/net/hostname.ts'
+import { describeError, type Logger } from '../base/platform/log.ts'
+import { isDefaultHostname, normalizeHostname } from '../base/text/net/hostname.ts'
 
 interface Startable {
   start(): void

@@ -1,4 +1,4 @@
-import { errorMessage, type Logger } from '../platform/log.ts'
+import { errorMessage, type Logger } from '../base/platform/log.ts'
 import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from './definitions/monitored-addresses.ts'
 import { splitAssignment } from './definitions/probe-assignment.ts'
 import type { PassiveLossListener, PassiveLossSource, RowSource } from './pipeline-interfaces.ts'

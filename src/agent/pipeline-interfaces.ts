@@ -4,12 +4,12 @@
  */
 
 import type { Batch } from '../base/protocol/batch.ts'
+import type { IpPrefix } from '../base/text/net/ip.ts'
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../query/definitions/store-reader.ts'
 import type { DocumentKind, SampleData } from '../stats/definitions/samples.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
-import type { IpPrefix } from '../text/net/ip.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.

@@ -1,4 +1,4 @@
-import type { Logger } from '../platform/log.ts'
+import type { Logger } from '../base/platform/log.ts'
 
 const REPEAT_INTERVAL_MS = 60 * 60_000
 

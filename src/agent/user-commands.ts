@@ -1,6 +1,6 @@
-import type { UserCommand } from '../config/user-commands.ts'
-import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import { errorMessage, type Logger } from '../platform/log.ts'
+import type { UserCommand } from '../base/config/user-commands.ts'
+import { readFileIfExists, replaceFile } from '../base/platform/files.ts'
+import { errorMessage, type Logger } from '../base/platform/log.ts'
 import { defineScriptSource, type ExecCommand } from '../tables/core/source-definitions.ts'
 import { execCommand } from './sources/exec.ts'
 

@@ -1,44 +1,39 @@
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { writeNodeApiToken } from '../base/config/node-api-token.ts'
 import { EXIT_STATUS } from '../base/messages/exit-status.ts'
+import { ensureServiceLogFile } from '../base/platform/accounts.ts'
+import {
+  buildContainerBackupCommand,
+  CONTAINER_PATHS,
+  markContainerPrepared,
+} from '../base/platform/daemon/container.ts'
+import { Daemon, type DaemonDeps, runDaemon, startLoop } from '../base/platform/daemon/daemon.ts'
+import { createSupervisor, listStartedServices } from '../base/platform/daemon/supervisor.ts'
+import { createLog, errorMessage } from '../base/platform/log.ts'
+import { getBoundAddress } from '../base/platform/net/server-addresses.ts'
+import { resolvePaths } from '../base/platform/paths.ts'
+import { getServiceDeclaration, listServicesInStopOrder } from '../base/platform/service-catalog.ts'
 import { writeToStream } from '../cli/core/io.ts'
-import { writeNodeApiToken } from '../config/node-api-token.ts'
 import { CONSOLE_PORT } from '../console/definitions/console-api.ts'
-import { AccountStore } from '../container/account-store.ts'
-import { issueOneTimePassword } from '../container/first-login.ts'
-import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from '../container/health.ts'
-import { LogForwarder } from '../container/log-forwarder.ts'
-import { runProgram, stepDown } from '../container/run-command.ts'
-import { configureAgent, isServerListPending, submitServerList } from '../container/server-list.ts'
-import { runServiceCommand } from '../container/service-command.ts'
-import { ServiceMonitor } from '../container/service-monitor.ts'
+import { VERSION } from '../version.ts'
+import { AccountStore } from './container/account-store.ts'
+import { issueOneTimePassword } from './container/first-login.ts'
+import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from './container/health.ts'
+import { LogForwarder } from './container/log-forwarder.ts'
+import { runProgram, stepDown } from './container/run-command.ts'
+import { configureAgent, isServerListPending, submitServerList } from './container/server-list.ts'
+import { runServiceCommand } from './container/service-command.ts'
+import { ServiceMonitor } from './container/service-monitor.ts'
 import {
   type ContainerRole,
   type ContainerSettings,
   listContainerServices,
   parseContainerSettings,
-} from '../container/settings.ts'
-import { findSilentServices } from '../container/socket-probes.ts'
-import {
-  linkHostDaemons,
-  linkStateDirectories,
-  prepareVolume,
-  VOLUME_DIR,
-} from '../container/state-volume.ts'
-import { applyTmpfiles } from '../container/tmpfiles.ts'
-import { ensureServiceLogFile } from '../platform/accounts.ts'
-import {
-  buildContainerBackupCommand,
-  CONTAINER_PATHS,
-  markContainerPrepared,
-} from '../platform/daemon/container.ts'
-import { Daemon, type DaemonDeps, runDaemon, startLoop } from '../platform/daemon/daemon.ts'
-import { createSupervisor, listStartedServices } from '../platform/daemon/supervisor.ts'
-import { createLog, errorMessage } from '../platform/log.ts'
-import { getBoundAddress } from '../platform/net/server-addresses.ts'
-import { resolvePaths } from '../platform/paths.ts'
-import { getServiceDeclaration, listServicesInStopOrder } from '../platform/service-catalog.ts'
-import { VERSION } from '../version.ts'
+} from './container/settings.ts'
+import { findSilentServices } from './container/socket-probes.ts'
+import { linkHostDaemons, linkStateDirectories, prepareVolume, VOLUME_DIR } from './container/state-volume.ts'
+import { applyTmpfiles } from './container/tmpfiles.ts'
 
 const POLL_INTERVAL_MS = 500
 const HEALTH_INTERVAL_MS = 2000

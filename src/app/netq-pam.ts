@@ -10,18 +10,18 @@ import type {
   PamRequest,
 } from '../access/definitions/pam-helper.ts'
 import type { UserRole } from '../access/definitions/roles.ts'
-import type { LoginMessage } from '../console/definitions/console-api.ts'
-import { isAdministrator, isLocalAccount, isOperator } from '../platform/accounts.ts'
-import { isInContainer } from '../platform/daemon/container.ts'
-import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'
+import { isAdministrator, isLocalAccount, isOperator } from '../base/platform/accounts.ts'
+import { isInContainer } from '../base/platform/daemon/container.ts'
+import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../base/platform/native/nss.ts'
 import {
   describePamFailure,
   INVALID_CREDENTIALS_MESSAGE,
   PAM_STATUS,
   type PamConversation,
   runPamTransaction,
-} from '../platform/native/pam.ts'
-import type { InstallPaths } from '../platform/paths.ts'
+} from '../base/platform/native/pam.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
+import type { LoginMessage } from '../console/definitions/console-api.ts'
 
 const LOGIN_SERVICE = 'netq'
 /** Optional. Replaces the login service in rechecks, for `account` rules that only work after `auth`. */

@@ -1,5 +1,5 @@
-import { requireServiceSecrets } from '../config/secrets.ts'
-import type { DaemonDeps } from '../platform/daemon/daemon.ts'
+import { requireServiceSecrets } from '../base/config/secrets.ts'
+import type { DaemonDeps } from '../base/platform/daemon/daemon.ts'
 import { StoreWatcher } from '../store/client/store-watcher.ts'
 
 /** Starts the one StoreWatcher of a daemon, which ends with it. */

@@ -12,11 +12,11 @@ import {
   lookUpSessionRoute,
   startSsoRoute,
 } from '../access/definitions/routes.ts'
+import { ClientRateLimit } from '../base/http/client-rate-limit.ts'
+import { OverloadedError } from '../base/http/request-queue.ts'
+import { TokenBucket } from '../base/http/token-bucket.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
 import type { RouteBody } from '../base/protocol/route.ts'
-import { ClientRateLimit } from '../http/client-rate-limit.ts'
-import { OverloadedError } from '../http/request-queue.ts'
-import { TokenBucket } from '../http/token-bucket.ts'
-import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 import type { SsoStartRequest } from './definitions/console-api.ts'
 

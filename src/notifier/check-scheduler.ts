@@ -1,7 +1,12 @@
+import { callRoute } from '../base/http/client/call-route.ts'
+import {
+  describeUnexpectedError,
+  errorMessage,
+  isProgrammingError,
+  type Logger,
+} from '../base/platform/log.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
 import { VALIDATION_KEY_PREFIX } from '../detect/definitions/events/system-events.ts'
-import { callRoute } from '../http/client/call-route.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
-import type { InstallPaths } from '../platform/paths.ts'
 import { runQueryRoute } from '../query/definitions/routes.ts'
 import type { StoreHealth } from '../query/definitions/store-reader.ts'
 import {

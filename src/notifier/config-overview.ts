@@ -1,3 +1,6 @@
+import { formatAge } from '../base/text/format/duration.ts'
+import { convertTimesToSeconds } from '../base/text/format/json.ts'
+import { formatTable } from '../base/text/format/table.ts'
 import {
   ALERTS_DUTY,
   type DutyStatus,
@@ -5,9 +8,6 @@ import {
   describeHandover,
 } from '../detect/definitions/alerts/duties.ts'
 import { formatSyslogUrl } from '../settings/notifier/syslog-server.ts'
-import { formatAge } from '../text/format/duration.ts'
-import { convertTimesToSeconds } from '../text/format/json.ts'
-import { formatTable } from '../text/format/table.ts'
 import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
 import type { NotifierSettings } from './config/parse.ts'
 import { formatRule } from './definitions/notifications.ts'

@@ -1,5 +1,5 @@
-import { callRoute } from '../http/client/call-route.ts'
-import { errorMessage } from '../platform/log.ts'
+import { callRoute } from '../base/http/client/call-route.ts'
+import { errorMessage } from '../base/platform/log.ts'
 import { aliveRoute } from '../query/definitions/routes.ts'
 
 const RESPONSE_TIMEOUT_MS = 3000

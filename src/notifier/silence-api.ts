@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { ZodType } from 'zod'
+import { serveRoute } from '../base/http/serve-route.ts'
 import { type CommandResult, commandResults, formatCommandResults } from '../base/messages/command-results.ts'
-import { serveRoute } from '../http/serve-route.ts'
-import { toPrintable } from '../text/format/table.ts'
-import { formatIsoSeconds } from '../text/parse/time.ts'
+import { toPrintable } from '../base/text/format/table.ts'
+import { formatIsoSeconds } from '../base/text/parse/time.ts'
 import type { NotifierApiDeps } from './api.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
 import {

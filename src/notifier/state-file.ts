@@ -1,7 +1,7 @@
 import { mkdir, open, rename, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { readFileIfExists } from '../platform/files.ts'
-import { errorMessage, type Logger } from '../platform/log.ts'
+import { readFileIfExists } from '../base/platform/files.ts'
+import { errorMessage, type Logger } from '../base/platform/log.ts'
 
 /** A JSON file that is written in the background, because a full or hung disk must not hold up an alarm. */
 export class NotifierStateFile<T> {

@@ -1,5 +1,5 @@
-import type { InstallPaths } from '../platform/paths.ts'
-import { readVersionedFile } from '../platform/versioned-files.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
+import { readVersionedFile } from '../base/platform/versioned-files.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 
 /** The contents of `run/netq/netq-notifier.json`. Times are milliseconds since the epoch. */

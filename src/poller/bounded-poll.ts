@@ -1,5 +1,5 @@
+import { untilAborted } from '../base/platform/daemon/background-loop.ts'
 import type { DeviceSession, PollResult, PollScope } from '../collect/driver.ts'
-import { untilAborted } from '../platform/daemon/background-loop.ts'
 
 /** Drivers limit each table. This is the backstop for one that does not return. */
 export const POLL_TIMEOUTS_MS: Readonly<Record<PollScope, number>> = { state: 60_000, tables: 300_000 }

@@ -3,10 +3,15 @@ import { BatchWriter } from '../agent/diff/batch-writer.ts'
 import { withJitter } from '../agent/push/master-search.ts'
 import { PendingSamples } from '../agent/sample/pending-samples.ts'
 import { ThrottledLog } from '../agent/throttled-log.ts'
+import {
+  describeUnexpectedError,
+  errorMessage,
+  isProgrammingError,
+  type Logger,
+} from '../base/platform/log.ts'
 import { batchLineEncoders } from '../base/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../base/protocol/version.ts'
 import type { DeviceSession, PollResult, PortCounters } from '../collect/driver.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
 import { isSampleInterfaceName } from '../stats/definitions/samples.ts'
 import {

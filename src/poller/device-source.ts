@@ -1,5 +1,12 @@
 import type { RowSource } from '../agent/pipeline-interfaces.ts'
 import {
+  describeUnexpectedError,
+  errorMessage,
+  isProgrammingError,
+  type Logger,
+} from '../base/platform/log.ts'
+import { truncatePrintable } from '../base/text/format/table.ts'
+import {
   type DeviceSession,
   DeviceUnreachableError,
   LoginQueuedError,
@@ -8,10 +15,8 @@ import {
   type PollResult,
   type PollScope,
 } from '../collect/driver.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
 import type { Row } from '../tables/core/table.ts'
-import { truncatePrintable } from '../text/format/table.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
 import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from './definitions/poll-status.ts'
 import { DeviceContact } from './device-contact.ts'

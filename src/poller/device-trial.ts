@@ -1,10 +1,10 @@
+import { errorMessage } from '../base/platform/log.ts'
+import { truncatePrintable } from '../base/text/format/table.ts'
 import { LoginRefusedError, type PollResult } from '../collect/driver.ts'
 import { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { testProfiles } from '../collect/snmp/profiles/report.ts'
-import { errorMessage } from '../platform/log.ts'
 import { isSnmpLogin } from '../settings/devices/credential.ts'
 import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
-import { truncatePrintable } from '../text/format/table.ts'
 import { runBoundedPoll } from './bounded-poll.ts'
 import { MAX_REASON_CHARS } from './definitions/poll-status.ts'
 import {

@@ -1,3 +1,4 @@
+import { parseJumpHost } from '../base/text/net/jump-host.ts'
 import {
   type DeviceSession,
   DeviceUnreachableError,
@@ -10,7 +11,6 @@ import type { Vendor } from '../collect/vendors/vendor.ts'
 import { isSnmpLogin, type Login } from '../settings/devices/credential.ts'
 import { describeLoginMismatch, getTransport } from '../settings/devices/drivers.ts'
 import type { DeviceEndpoint } from '../settings/devices/schema.ts'
-import { parseJumpHost } from '../text/net/jump-host.ts'
 import { EapiRunner } from './commands/eapi-runner.ts'
 import { IdentityCheck } from './commands/identity-check.ts'
 import { JumpHost } from './commands/jump-host.ts'

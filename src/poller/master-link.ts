@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { derivePollerPassword, type ServiceSecrets } from '../config/secrets.ts'
-import type { InstallPaths } from '../platform/paths.ts'
+import { derivePollerPassword, type ServiceSecrets } from '../base/config/secrets.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
 import { storeAccessSetting } from '../settings/store-access/schema.ts'
 import { connectRedis } from '../store/client/connection.ts'
 import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'

@@ -1,5 +1,5 @@
-import type { Logger } from '../platform/log.ts'
-import type { InstallPaths } from '../platform/paths.ts'
+import type { Logger } from '../base/platform/log.ts'
+import type { InstallPaths } from '../base/platform/paths.ts'
 import { ensureInfluxPassword, toInfluxEndpoint } from './influx/credentials.ts'
 import { INFLUX_PROXY_PORT, resolveInfluxHost } from './influx/names-and-ports.ts'
 import { InfluxReadProxy } from './influx/read-proxy.ts'

@@ -1,5 +1,5 @@
-import { errorMessage, type Logger } from '../platform/log.ts'
-import { pluralize } from '../text/format/plurals-and-periods.ts'
+import { errorMessage, type Logger } from '../base/platform/log.ts'
+import { pluralize } from '../base/text/format/plurals-and-periods.ts'
 import type { SampleArchive, SampleTimeRange } from './sample-archive.ts'
 
 /** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */

@@ -1,5 +1,5 @@
-import type { Logger } from '../platform/log.ts'
-import { toPrintable } from '../text/format/table.ts'
+import type { Logger } from '../base/platform/log.ts'
+import { toPrintable } from '../base/text/format/table.ts'
 import type { StatsStreamEntry } from './definitions/samples.ts'
 
 /** A large switch has a few hundred physical interfaces. */

@@ -1,4 +1,4 @@
-import type { Logger } from '../platform/log.ts'
+import type { Logger } from '../base/platform/log.ts'
 
 /** Logs why the database rejected samples, once for consecutive writes with the same reason. */
 export class RejectionLog {

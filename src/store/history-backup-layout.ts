@@ -7,8 +7,8 @@ import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { parseJsonWithSchema } from '../base/messages/schemas.ts'
-import { listDirectory, openUntrustedFile } from '../platform/files.ts'
-import { requireSupportedVersion } from '../platform/storage-format.ts'
+import { listDirectory, openUntrustedFile } from '../base/platform/files.ts'
+import { requireSupportedVersion } from '../base/platform/storage-format.ts'
 
 const MAX_MANIFEST_BYTES = 4 * 2 ** 20
 const CHAIN_NAME = /^([0-9a-f]{16})_([0-9a-f]{16})_(\d+)$/

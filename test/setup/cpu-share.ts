@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import { loadLibrary } from '../../src/platform/native/ffi.ts'
+import { loadLibrary } from '../../src/base/platform/native/ffi.ts'
 import { IS_BACKGROUND } from './background.ts'
 
 /**

@@ -6,6 +6,7 @@ import type { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../lab/verify/read-log.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
+import { readSecrets } from '../../src/base/config/secrets.ts'
 import {
   type Batch,
   batchLineEncoders,
@@ -13,7 +14,6 @@ import {
   parseStoredRowText,
   splitPayloadLines,
 } from '../../src/base/protocol/batch.ts'
-import { readSecrets } from '../../src/config/secrets.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'

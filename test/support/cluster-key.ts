@@ -1,5 +1,5 @@
 import type { LabServer } from '../../lab/cluster/server.ts'
-import type { ClusterSecrets } from '../../src/config/secrets.ts'
+import type { ClusterSecrets } from '../../src/base/config/secrets.ts'
 import { connectRedis } from '../../src/store/client/connection.ts'
 import {
   NOTIFIER_USER,

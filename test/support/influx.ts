@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { resolvePaths } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import {
   ensureInfluxPassword,

@@ -8,7 +8,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, SHORT_SEGMENTS } from '../../lab/cluster/synthetic-agent.ts'
 import { NaiveWriter } from '../../lab/faults/testbed/naive-writer.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
-import { errorMessage } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/base/platform/log.ts'
 import type { LoadCalls, LoadOptions } from './load.ts'
 
 const made = JSON.parse(process.argv[2]!) as LoadOptions

@@ -9,7 +9,7 @@ import { registerSsoLoginRoutes } from '../../src/access/auth/sso/login.ts'
 import type { AuditEvent } from '../../src/access/definitions/audit-events.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../src/access/definitions/login.ts'
 import type { UserRole } from '../../src/access/definitions/roles.ts'
-import type { InstallPaths } from '../../src/platform/paths.ts'
+import type { InstallPaths } from '../../src/base/platform/paths.ts'
 import type { SsoSetting } from '../../src/settings/sso/schema.ts'
 
 const BROWSER_ADDRESS = '192.0.2.7'

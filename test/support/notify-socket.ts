@@ -1,4 +1,4 @@
-import { loadKoffi, loadLibrary } from '../../src/platform/native/ffi.ts'
+import { loadKoffi, loadLibrary } from '../../src/base/platform/native/ffi.ts'
 
 /** Constants from the kernel headers, the same on x86-64 and arm64. */
 const AF_UNIX = 1

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { onTestFinished } from 'vitest'
-import { resolvePaths } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 
 const SET_UP = `
 # Without a merged /usr, packages would write to the real /lib.

@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Agent } from '../../src/agent/agent.ts'
-import { createLog } from '../../src/platform/log.ts'
-import { resolvePaths } from '../../src/platform/paths.ts'
+import { createLog } from '../../src/base/platform/log.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { entryToLineProtocol } from '../../src/stats/influx/line-protocol.ts'
 
 /** Real agents that sample synthetic counters, and the points that InfluxDB must receive. */

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { type CancelWatch, onLogLine } from '../../lab/util/on-log-line.ts'
-import { readAdminPassword } from '../../src/config/secrets.ts'
+import { readAdminPassword } from '../../src/base/config/secrets.ts'
 import { ADMIN_USER } from '../../src/store/client/constants.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
-import { formatEndpoint } from '../../src/text/net/endpoint.ts'
+import { formatEndpoint } from '../../src/base/text/net/endpoint.ts'
 import { type Message, toMessages } from '../lib/notes.ts'
 import { buildUrl, navigate } from '../lib/router.ts'
 import { useTimeZone } from '../lib/time.ts'

@@ -1,4 +1,4 @@
-import { formatAge } from '../../src/text/format/duration.ts'
+import { formatAge } from '../../src/base/text/format/duration.ts'
 import type { FetchError, PollState } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { OfflineBanner, WarningBanner } from './common.tsx'

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
-import { isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
+import { isSnapshotName, parseTime } from '../../src/base/text/parse/time.ts'
 import { useFetch } from '../lib/api.ts'
 import { type ApiResponse, getResponseTime } from '../lib/api-rows.ts'
 import { getNamedTime, resolveSelectedTime, selectTime, setNamedTime, useLocation } from '../lib/router.ts'

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { formatIsoSeconds, parseDuration, parseTime } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds, parseDuration, parseTime } from '../../src/base/text/parse/time.ts'
 import { getServerTime } from './server-clock.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */

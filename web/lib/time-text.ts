@@ -1,7 +1,7 @@
 /** Reads and writes times in the zone that the user has chosen. Numbers are epoch milliseconds. */
 
-import { formatAge } from '../../src/text/format/duration.ts'
-import { parseIsoTime, readTime, TIME_OR_SNAPSHOT_EXAMPLES } from '../../src/text/parse/time.ts'
+import { formatAge } from '../../src/base/text/format/duration.ts'
+import { parseIsoTime, readTime, TIME_OR_SNAPSHOT_EXAMPLES } from '../../src/base/text/parse/time.ts'
 
 export type TimeZoneChoice = 'local' | 'utc'
 

@@ -3,6 +3,9 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { PACKAGE_ROOT } from '../../../src/base/platform/install-location.ts'
+import { errorMessage } from '../../../src/base/platform/log.ts'
 import {
   type ChangeLogEntry,
   isRowChange,
@@ -10,9 +13,6 @@ import {
   parseLogEntry,
 } from '../../../src/base/protocol/batch.ts'
 import { parseEntryTime } from '../../../src/base/protocol/entry-id.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
-import { PACKAGE_ROOT } from '../../../src/platform/install-location.ts'
-import { errorMessage } from '../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { openAdminConnection } from '../../cluster/admin-connection.ts'

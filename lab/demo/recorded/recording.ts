@@ -1,7 +1,7 @@
 /** The recording that `demo --recorded` replays: the rows that the fabric's agents sent, step by step. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { BUNDLE_DIR, PACKAGE_ROOT } from '../../../src/platform/install-location.ts'
+import { BUNDLE_DIR, PACKAGE_ROOT } from '../../../src/base/platform/install-location.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { isLoopbackOrLinkLocal } from '../../../src/tables/l3/route.ts'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { quoteForShell } from '../../../src/platform/install-location.ts'
+import { quoteForShell } from '../../../src/base/platform/install-location.ts'
 import { serverAddress } from '../evpn.ts'
 import type { FabricNetwork } from '../network.ts'
 import type { Node } from '../topology.ts'

@@ -1,5 +1,5 @@
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { parseBatchPayload } from '../../../src/base/protocol/batch.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
 import { until } from '../../util/until.ts'
 import { AgentJournal, monotonicMs } from '../../verify/agent-journal.ts'
 import {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { BackgroundLoop } from '../../../src/platform/daemon/background-loop.ts'
-import { createLog } from '../../../src/platform/log.ts'
+import { BackgroundLoop } from '../../../src/base/platform/daemon/background-loop.ts'
+import { createLog } from '../../../src/base/platform/log.ts'
 import { PAGER_BLOCKS } from '../testbed/pager.ts'
 import { activeFault, type Fault } from './fault.ts'
 

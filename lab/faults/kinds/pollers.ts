@@ -1,4 +1,4 @@
-import { errorMessage } from '../../../src/platform/log.ts'
+import { errorMessage } from '../../../src/base/platform/log.ts'
 import type { LabServer } from '../../cluster/server.ts'
 import { TAKEOVER_TARGET_MS } from '../checkers/devices.ts'
 import type { Testbed } from '../testbed/testbed.ts'

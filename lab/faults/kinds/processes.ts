@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { ServiceName } from '../../../src/platform/daemon/supervisor.ts'
+import type { ServiceName } from '../../../src/base/platform/daemon/supervisor.ts'
 import { type CancelWatch, onLogLine } from '../../util/on-log-line.ts'
 import { activeFault, type Fault } from './fault.ts'
 

@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceStatusFile } from '../../../src/platform/files.ts'
+import { replaceStatusFile } from '../../../src/base/platform/files.ts'
 
 /**
  * Per-server wall clocks. Processes preload libfaketime, which adds an offset read from a file; the monotonic

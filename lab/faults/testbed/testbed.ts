@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { errorMessage } from '../../../src/platform/log.ts'
+import { errorMessage } from '../../../src/base/platform/log.ts'
 import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
 import { openAdminConnection } from '../../cluster/admin-connection.ts'

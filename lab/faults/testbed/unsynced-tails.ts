@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { readFileIfExists } from '../../../src/platform/files.ts'
+import { readFileIfExists } from '../../../src/base/platform/files.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../../src/store/aof/format.ts'
 import type { LabServer } from '../../cluster/server.ts'
 import type { Random } from '../random.ts'

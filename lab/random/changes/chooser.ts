@@ -1,4 +1,4 @@
-import { compareStrings } from '../../../src/text/format/natural-sort.ts'
+import { compareStrings } from '../../../src/base/text/format/natural-sort.ts'
 import type { Random } from '../../faults/random.ts'
 import { hasExtendedMix } from '../network/mix.ts'
 import { createNamedRandom } from '../network/named-random.ts'

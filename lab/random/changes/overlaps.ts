@@ -1,4 +1,4 @@
-import { formatIp, parsePrefix } from '../../../src/text/net/ip.ts'
+import { formatIp, parsePrefix } from '../../../src/base/text/net/ip.ts'
 import { getVersion } from '../network/draft.ts'
 import type { Candidate, ChangeFamily } from './candidate.ts'
 

@@ -1,4 +1,4 @@
-import { quoteForShell } from '../../../src/platform/install-location.ts'
+import { quoteForShell } from '../../../src/base/platform/install-location.ts'
 import { IS_IN_GUEST } from '../guest/environment.ts'
 import { getVersion } from '../network/draft.ts'
 import { PROBE_PORT } from '../recording.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { quoteForShell } from '../../../src/platform/install-location.ts'
+import { quoteForShell } from '../../../src/base/platform/install-location.ts'
 import { ensureUmlImage, findUmlBlocker } from '../../machines/uml/image.ts'
 import { UmlMachine } from '../../machines/uml/machine.ts'
 import type { RandomLabOptions } from '../options.ts'

@@ -2,7 +2,7 @@
 
 import { globSync, writeFileSync } from 'node:fs'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
-import { errorMessage } from '../../../src/platform/log.ts'
+import { errorMessage } from '../../../src/base/platform/log.ts'
 import { SnapshotCollector, type TableSelection } from './collector.ts'
 import { HASH_SEED_PATH, listenForProbes, listUnanswered } from './prober.ts'
 

@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
-import { connectInVrf } from '../../../src/platform/native/vrf.ts'
+import { connectInVrf } from '../../../src/base/platform/native/vrf.ts'
 import { SLOWDOWN } from '../guest/environment.ts'
 import { PROBE_PORT, type Probe, parseProbe } from '../recording.ts'
 

@@ -1,4 +1,4 @@
-import { formatIp, parsePrefix } from '../../../src/text/net/ip.ts'
+import { formatIp, parsePrefix } from '../../../src/base/text/net/ip.ts'
 import { UNMANAGED_SWITCH } from '../../designs/design.ts'
 import type { Random } from '../../faults/random.ts'
 import type { IpVersion, NetworkPlan } from './choices.ts'

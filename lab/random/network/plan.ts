@@ -1,4 +1,4 @@
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { Random } from '../../faults/random.ts'
 import { type IpVersion, type NetworkPlan, SHAPES } from './choices.ts'
 import { FEATURES, ROUTING_FEATURES } from './features/index.ts'

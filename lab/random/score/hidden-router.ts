@@ -1,6 +1,6 @@
 /** Tells from the plan alone what happens behind a router without an agent. Nothing here asks netq. */
 
-import { isInSubnet } from '../../../src/text/net/ip.ts'
+import { isInSubnet } from '../../../src/base/text/net/ip.ts'
 import { UPLINK_PREFIXES } from '../network/features/provider.ts'
 import { type NetworkPlan, toHostName, toRouterName } from '../network/plan.ts'
 import type { Change, Probe, Trial } from '../recording.ts'

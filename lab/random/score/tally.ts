@@ -1,4 +1,4 @@
-import { formatTable } from '../../../src/text/format/table.ts'
+import { formatTable } from '../../../src/base/text/format/table.ts'
 import { FEATURES } from '../network/features/index.ts'
 import { type NetworkPlan, SHAPES } from '../network/plan.ts'
 import type { Trial } from '../recording.ts'

@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import type { Logger } from '../../../src/base/platform/log.ts'
 import type { QueryRequest } from '../../../src/base/protocol/local-api.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import type { CliCommand } from '../../../src/cli/core/command.ts'
@@ -12,7 +13,6 @@ import type { EvaluationRequest } from '../../../src/detect/definitions/change-g
 import { LiveModel } from '../../../src/detect/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/detect/monitor/monitor.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
-import type { Logger } from '../../../src/platform/log.ts'
 import { executeContinuousQuery } from '../../../src/query/checks/continuous-query.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'

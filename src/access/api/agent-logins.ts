@@ -1,7 +1,9 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../base/http/serve-route.ts'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
@@ -9,9 +11,7 @@ import {
   writeSettingOnMaster,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
-import { serveRoute } from '../../http/serve-route.ts'
 import { revokeAgentRoute } from '../../settings/enrollment/routes.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
 import { agentLoginRoute, type LoginEdit, type LoginEditResult } from '../definitions/agent-login.ts'
 
 /** Asks the local Redis for the master instead of polling the cluster, because anyone can cause this call. */

@@ -1,11 +1,15 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../base/http/serve-route.ts'
 import {
   formatSecurityReport,
   type SecurityFinding,
   securityFindings,
   toSecurityFindingJson,
 } from '../../base/messages/security-findings.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
@@ -17,8 +21,6 @@ import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { evaluateClusterKey } from '../../cluster/control/decide/key-rotation.ts'
 import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
-import { serveRoute } from '../../http/serve-route.ts'
-import { errorMessage } from '../../platform/log.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
 import { readAuditForwarding } from '../../settings/audit-syslog/server/handlers.ts'
 import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
@@ -27,8 +29,6 @@ import { listServersWithoutReadAccess, listUnreachableMembers } from '../../sett
 import { listUnconfirmedServers } from '../../settings/store-access/section.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import { showSecurityRoute } from '../definitions/routes.ts'
 import { readAccessSettings } from './access-settings.ts'
 

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import { serveRoute } from '../../http/serve-route.ts'
-import { ChangeSignal } from '../../platform/daemon/trigger.ts'
+import { serveRoute } from '../../base/http/serve-route.ts'
+import { ChangeSignal } from '../../base/platform/daemon/trigger.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
 import type { SettingEdit } from '../../settings/framework/setting-writes.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'

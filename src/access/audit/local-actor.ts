@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { attempt } from '../../attempt.ts'
-import { readUserName } from '../../platform/accounts.ts'
-import type { PeerCredentials } from '../../platform/native/ffi.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { attempt } from '../../base/attempt.ts'
+import { readUserName } from '../../base/platform/accounts.ts'
+import type { PeerCredentials } from '../../base/platform/native/ffi.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { AuditActor } from '../definitions/audit-events.ts'
 
 /** The kernel's login UID of a process that does not descend from a login. */

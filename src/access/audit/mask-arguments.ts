@@ -1,5 +1,5 @@
-import { parseJumpHost } from '../../text/net/jump-host.ts'
-import { isJsonObject } from '../../text/parse/json.ts'
+import { parseJumpHost } from '../../base/text/net/jump-host.ts'
+import { isJsonObject } from '../../base/text/parse/json.ts'
 import type { AuditArguments } from '../definitions/audit-events.ts'
 
 const HIDDEN = '(hidden)'

@@ -8,7 +8,7 @@ import {
   EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
 } from '../../base/protocol/local-api.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { CommandOutcome } from './recorder.ts'
 
 /** These steps follow the one that says what went wrong. */

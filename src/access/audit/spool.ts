@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
-import { quarantineFile, readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
+import { quarantineFile, readFileIfExists, replaceFile } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../definitions/audit.ts'
 import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../definitions/audit-events.ts'
 

@@ -1,8 +1,8 @@
-import { errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
+import { errorMessage, isProgrammingError, type Logger } from '../../base/platform/log.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type AuditState, readAuditPage, readAuditState } from '../../store/read/audit-log.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import { AUDIT_CATEGORIES } from '../definitions/audit-events.ts'
 import { sendAuditEntries } from './syslog-sender.ts'
 

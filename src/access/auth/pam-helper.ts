@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { ChildChannel } from '../../platform/channel/child-channel.ts'
-import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { ChildChannel } from '../../base/platform/channel/child-channel.ts'
+import { BUNDLE_DIR } from '../../base/platform/daemon/supervisor.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import type {
   AccountCheck,
   AccountCheckResponse,

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { z } from 'zod'
 import { optionalField, parseJsonWithSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
+import { replaceFile } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import { readVersionedFile } from '../../base/platform/versioned-files.ts'
 import { revokedSession } from '../../cluster/definitions/server-report.ts'
-import { replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import { readVersionedFile } from '../../platform/versioned-files.ts'
 
 const watchedSession = z.object({
   id: z.string(),

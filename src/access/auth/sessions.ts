@@ -1,7 +1,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { toSettledTime } from '../../base/platform/clock.ts'
 import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../cluster/definitions/server-report.ts'
 import { SESSION_END_MESSAGES, type SessionEndReason } from '../../console/definitions/console-api.ts'
-import { toSettledTime } from '../../platform/clock.ts'
 import type { UserRole } from '../definitions/roles.ts'
 
 /** Long enough for a night shift. */

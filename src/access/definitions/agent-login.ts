@@ -2,7 +2,7 @@ import { createHmac, hash } from 'node:crypto'
 import { z } from 'zod'
 import { ipSchema, optionalField } from '../../base/messages/schemas.ts'
 import type { AdminRoute } from '../../base/protocol/route.ts'
-import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 
 /** An agent's Redis user is this prefix and its hostname. */
 export const AGENT_USER_PREFIX = 'agent:'

@@ -1,4 +1,5 @@
 import type { Redis } from 'ioredis'
+import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import {
   buildAgentAcl,
   buildDefaultUserAcl,
@@ -6,7 +7,6 @@ import {
   listPasswordHashes,
 } from '../../cluster/redis/acl.ts'
 import { readDefaultUser } from '../../cluster/redis/default-user.ts'
-import type { ClusterSecrets } from '../../config/secrets.ts'
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import { POLLER_USER } from '../../store/client/constants.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'

@@ -1,4 +1,7 @@
 import type { Redis } from 'ioredis'
+import { ChangeSignal } from '../../base/platform/daemon/trigger.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import {
   type ConnectionStats,
   REDIS_PROCESS_NAMES,
@@ -8,12 +11,9 @@ import type { AdminConnections } from '../../cluster/redis/admin-connections.ts'
 import { MAX_REDIS_CONNECTIONS } from '../../cluster/redis/config.ts'
 import { type ExcessClients, groupBySubnet, selectExcessClients } from '../../cluster/redis/excess-clients.ts'
 import { killTopClientSockets } from '../../cluster/redis/ports-and-sockets.ts'
-import { ChangeSignal } from '../../platform/daemon/trigger.ts'
-import type { Logger } from '../../platform/log.ts'
 import { isAnonymousOrAgent, listClients, type RedisClientInfo } from '../../store/client/client-list.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { OverloadDetector } from './overload-detector.ts'
 
 /** The interval while a program is under load. The client list is read only above the eviction threshold. */

@@ -1,5 +1,5 @@
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import { getBoundAddress, type ServerAddresses } from '../../platform/net/server-addresses.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import { getBoundAddress, type ServerAddresses } from '../../base/platform/net/server-addresses.ts'
 import { NftProcess } from './nft-process.ts'
 import { SERVER_PORTS, toNftFamily, toNftTableName } from './nft-rules.ts'
 

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
-import type { ChannelError } from '../../platform/channel/channel.ts'
-import { ChildChannel } from '../../platform/channel/child-channel.ts'
-import { readFileIfExists } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
+import type { ChannelError } from '../../base/platform/channel/channel.ts'
+import { ChildChannel } from '../../base/platform/channel/child-channel.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 
 const NFT_TIMEOUT_MS = 5000
 const CAP_NET_ADMIN = 12n

@@ -1,9 +1,9 @@
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
+import { CLIENT_SUBNET_FACTOR } from '../../base/text/net/ip.ts'
 import type { RedisProcess } from '../../cluster/definitions/connection-stats.ts'
 import { PEER_PORT } from '../../cluster/definitions/peer.ts'
 import { listServicePorts } from '../../cluster/redis/ports-and-sockets.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../console/definitions/console-api.ts'
-import { CLIENT_SUBNET_FACTOR } from '../../text/net/ip.ts'
 
 /** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */
 const STORE_MIB_PER_SECOND = 2

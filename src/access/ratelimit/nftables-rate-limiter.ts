@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { readRedisAccount, readServiceAccount, readUserName } from '../../base/platform/accounts.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import {
+  getBoundAddress,
+  getListenAddress,
+  type ServerAddresses,
+} from '../../base/platform/net/server-addresses.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
   type RedisProcess,
 } from '../../cluster/definitions/connection-stats.ts'
-import { readRedisAccount, readServiceAccount, readUserName } from '../../platform/accounts.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import {
-  getBoundAddress,
-  getListenAddress,
-  type ServerAddresses,
-} from '../../platform/net/server-addresses.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { NftProcess } from './nft-process.ts'
 import {
   BARRED_USERS_SET,

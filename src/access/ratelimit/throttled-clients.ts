@@ -1,10 +1,10 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../base/http/serve-route.ts'
 import { ipSchema } from '../../base/messages/schemas.ts'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
 } from '../../cluster/definitions/connection-stats.ts'
-import { serveRoute } from '../../http/serve-route.ts'
 import { reportThrottledRoute } from '../definitions/routes.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */

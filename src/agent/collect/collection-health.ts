@@ -1,8 +1,8 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { MAX_REPORTED_LABEL_BYTES } from '../../base/text/net/labels.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { MAX_REPORTED_LABEL_BYTES } from '../../text/net/labels.ts'
 
 /** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES

@@ -1,5 +1,5 @@
+import type { Logger } from '../../base/platform/log.ts'
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
-import type { Logger } from '../../platform/log.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { RowSink, RowSource, SourceListener } from '../pipeline-interfaces.ts'

@@ -1,12 +1,12 @@
+import { describeError, errorMessage } from '../../base/platform/log.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import { trackSkippedEntries } from '../../collect/linux/core/skipped-entries.ts'
-import { describeError, errorMessage } from '../../platform/log.ts'
 import {
   formatTableSource,
   type KernelEvent,
   type TableSource,
 } from '../../tables/core/source-definitions.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { RowSink, SourceListener } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'
 import { type NetlinkEventQueue, POLL_TRIGGER_BY_OBJECT_KIND } from '../sources/netlink-monitor.ts'

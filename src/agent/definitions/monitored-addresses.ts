@@ -1,4 +1,4 @@
-import { type IpPrefix, isLinkLocal, isRoutable, parsePrefix } from '../../text/net/ip.ts'
+import { type IpPrefix, isLinkLocal, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
 
 /**
  * The addresses of all monitored nodes, which are the only targets that an agent may report. They are stored,

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { SchemaOutput } from '../../base/messages/schemas.ts'
+import { containsSubnet, type IpPrefix, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
-import { containsSubnet, type IpPrefix, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 
 /**
  * The pairs that the master assigns to an agent. They are stored, and sent in the reply to a heartbeat, as

@@ -1,6 +1,6 @@
+import { describeError, type Logger } from '../../base/platform/log.ts'
 import { BatchPayloadBuilder } from '../../base/protocol/batch.ts'
 import type { ChangeAges } from '../../collect/linux/core/linux-table.ts'
-import { describeError, type Logger } from '../../platform/log.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../../query/definitions/store-reader.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

@@ -1,10 +1,10 @@
+import { errorMessage } from '../../base/platform/log.ts'
 import {
   BatchPayloadBuilder,
   batchLineEncoders,
   MAX_BATCH_PAYLOAD_BYTES,
   MAX_ROW_KEY_BYTES,
 } from '../../base/protocol/batch.ts'
-import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 
 /**

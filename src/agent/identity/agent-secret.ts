@@ -1,11 +1,15 @@
 import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { readAgentSecret, writeAgentSecret, writeNewAgentSecret } from '../../config/agent-secret-file.ts'
-import { readFileIfExists } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import {
+  readAgentSecret,
+  writeAgentSecret,
+  writeNewAgentSecret,
+} from '../../base/config/agent-secret-file.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
-import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 
 type SecretPaths = Pick<InstallPaths, 'agentSecret' | 'agentNextSecret' | 'agentToken'>
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { readFileIfExists } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 
 const memberStateSchema = z.object({
   desired: z.object({ formed: z.boolean(), order: z.array(z.string()), clusterId: z.string() }),

@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { listDirectory, readFileIfExists } from '../../platform/files.ts'
-import { readBootId } from '../../platform/lock.ts'
+import { listDirectory, readFileIfExists } from '../../base/platform/files.ts'
+import { readBootId } from '../../base/platform/lock.ts'
 
 /** Hardware or hypervisor serial numbers. Each may be missing, or shared by a whole product series. */
 const SERIAL_NUMBER_FILES = [

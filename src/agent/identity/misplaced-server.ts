@@ -1,9 +1,9 @@
 import { networkInterfaces } from 'node:os'
+import { callRoute } from '../../base/http/client/call-route.ts'
+import { isAddressMissing, readServerAddresses } from '../../base/platform/net/server-addresses.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { findMisplacement } from '../../cluster/definitions/misplacement.ts'
 import { otherServersRoute } from '../../cluster/definitions/routes.ts'
-import { callRoute } from '../../http/client/call-route.ts'
-import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
 import { readMemberState } from './local-membership.ts'
 
 /**

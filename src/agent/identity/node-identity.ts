@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import { deriveAgentLogin } from '../../access/definitions/agent-login.ts'
 import { deriveReadCredential, formatNodeIdentity } from '../../access/definitions/read-access.ts'
-import { recordFileNamePolicy } from '../../config/yaml-files.ts'
-import { replaceFileForServiceGroup } from '../../platform/accounts.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
+import { recordFileNamePolicy } from '../../base/config/yaml-files.ts'
+import { replaceFileForServiceGroup } from '../../base/platform/accounts.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
 
 interface NodeIdentityOptions {
   readonly paths: InstallPaths

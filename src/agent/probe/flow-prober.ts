@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import { connectInVrf, toVrfDevice } from '../../platform/native/vrf.ts'
+import { connectInVrf, toVrfDevice } from '../../base/platform/native/vrf.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { FlowProbeState } from '../../tables/l3/probe.ts'
 import { type FlowProbe, toPairKey } from '../definitions/probe-assignment.ts'

@@ -1,8 +1,8 @@
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isLoopbackOrLinkLocal, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 
 /** A next hop of this node, and the address on its interface from which to probe it. */

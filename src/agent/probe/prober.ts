@@ -1,5 +1,5 @@
 import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
-import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
+import { describeError, errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'

@@ -4,12 +4,16 @@ import {
   loginEditResultSchema,
   MAX_LOGIN_BYTES,
 } from '../../access/definitions/agent-login.ts'
+import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../base/http/client/request.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { getPeerIssuerFingerprint } from '../../base/platform/net/tls-connect.ts'
 import { QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
+import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
-import { PinnedPool } from '../../http/client/pinned-pool.ts'
-import { readResponseBody, sendRequest } from '../../http/client/request.ts'
-import { errorMessage } from '../../platform/log.ts'
-import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { DialOptions, ServerPinStore } from '../../store/ingest/dial.ts'
 import {
@@ -19,10 +23,6 @@ import {
   RequestRefusedError,
   toFunctionError,
 } from '../../store/ingest/session.ts'
-import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { parseErrorResponse } from '../../text/parse/error-response.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
 import type { StallWatch } from './stall-watch.ts'
 

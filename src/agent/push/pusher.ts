@@ -1,7 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import {
+  describeUnexpectedError,
+  errorMessage,
+  isProgrammingError,
+  type Logger,
+} from '../../base/platform/log.ts'
 import type { Batch } from '../../base/protocol/batch.ts'
 import { formatConnectionName } from '../../base/protocol/connection-name.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../stats/definitions/samples.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {

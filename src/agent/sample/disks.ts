@@ -1,5 +1,5 @@
 import { statfsSync, writeFileSync } from 'node:fs'
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import {
   type DiskSample,
   MAX_UNWATCHED_MOUNTS,

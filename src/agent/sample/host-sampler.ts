@@ -1,4 +1,4 @@
-import type { Logger } from '../../platform/log.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import { SAMPLE_INTERVALS_MS, withoutQueueCounters } from '../../stats/definitions/samples.ts'
 import type { Sampler, SampleSink } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'

@@ -1,4 +1,4 @@
-import type { Logger } from '../../platform/log.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import {
   type DocumentKind,
   encodeSampleDocument,

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 
 export const toPercent = (part: number, whole: number): number => Math.round((1000 * part) / whole) / 10
 

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import type { ResourceSample, ServiceSample } from '../../stats/definitions/samples.ts'
 import { DiskMeter } from './disks.ts'
 import { readOrEmpty, toPercent } from './readings.ts'

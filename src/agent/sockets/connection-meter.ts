@@ -1,5 +1,5 @@
-import { TCP_STATES, type TcpInfo, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
-import { formatIp, type IpPrefix, parseAddressBytes } from '../../text/net/ip.ts'
+import { TCP_STATES, type TcpInfo, visitTcpSockets } from '../../base/platform/native/tcp-sockets.ts'
+import { formatIp, type IpPrefix, parseAddressBytes } from '../../base/text/net/ip.ts'
 import { createTrafficSample, type TrafficSample } from './loss-tracker.ts'
 
 const MAX_CONNECTIONS = 100_000

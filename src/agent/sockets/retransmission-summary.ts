@@ -1,7 +1,7 @@
-import { readRetransmittedSegments } from '../../platform/native/tcp-sockets.ts'
+import { readRetransmittedSegments } from '../../base/platform/native/tcp-sockets.ts'
+import type { IpPrefix } from '../../base/text/net/ip.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { MAX_RETRANSMISSION_ROWS } from '../../tables/l3/retransmission.ts'
-import type { IpPrefix } from '../../text/net/ip.ts'
 import { ConnectionMeter, type PairTraffic } from './connection-meter.ts'
 import { createTrafficSample, LossTracker, WINDOW_SAMPLES } from './loss-tracker.ts'
 

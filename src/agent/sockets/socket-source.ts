@@ -1,4 +1,4 @@
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { socketTable } from '../../tables/host/socket.ts'

@@ -1,6 +1,4 @@
-import { TCP_STATES, type TcpSocket, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
-import type { Row } from '../../tables/core/table.ts'
-import { MAX_SOCKET_ROWS, MIN_EPHEMERAL_PORT } from '../../tables/host/socket.ts'
+import { TCP_STATES, type TcpSocket, visitTcpSockets } from '../../base/platform/native/tcp-sockets.ts'
 import {
   formatIp,
   isLinkLocal,
@@ -8,7 +6,9 @@ import {
   isRoutable,
   parseAddressBytes,
   parsePrefix,
-} from '../../text/net/ip.ts'
+} from '../../base/text/net/ip.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { MAX_SOCKET_ROWS, MIN_EPHEMERAL_PORT } from '../../tables/host/socket.ts'
 
 export const SOCKET_SAMPLE_INTERVAL_MS = 15_000
 /** One short connection stays in TIME-WAIT for up to five samples. */

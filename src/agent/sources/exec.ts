@@ -1,5 +1,5 @@
-import { errorMessage } from '../../platform/log.ts'
-import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
 import { type ExecCommand, formatExecCommand } from '../../tables/core/source-definitions.ts'
 
 /** Result of reading a source once. */

@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { basename, join } from 'node:path'
+import { errorMessage } from '../../base/platform/log.ts'
 import {
   formatDaemonNotRunningLine,
   formatFrrDaemonHeader,
   formatFrrPathspaceHeader,
 } from '../../collect/linux/core/frr.ts'
-import { errorMessage } from '../../platform/log.ts'
 import { ALL_FRR_DAEMONS, type FrrVtySource } from '../../tables/core/source-definitions.ts'
 import { MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readViaVtysh } from './vtysh-wrapper.ts'

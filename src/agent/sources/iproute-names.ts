@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { listDirectory, readFileIfExists } from '../../base/platform/files.ts'
 import {
   BUILTIN_ROUTE_TABLES,
   IPROUTE_CONFIG_DIRS,
   parseIprouteNames,
 } from '../../collect/linux/l3/route-tables.ts'
-import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
 /** Names that are compiled into `ip`. */
 const BUILTIN_PROTOCOLS = {

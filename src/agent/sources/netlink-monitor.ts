@@ -1,11 +1,11 @@
-import { describeError, type Logger } from '../../platform/log.ts'
+import { describeError, type Logger } from '../../base/platform/log.ts'
 import {
   createInterfaceNameCache,
   type InterfaceNameCache,
   type NetlinkListener,
   type NetlinkSocket,
   openNetlinkSocket,
-} from '../../platform/native/netlink.ts'
+} from '../../base/platform/native/netlink.ts'
 import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source-definitions.ts'
 import { IprouteNameCache } from './iproute-names.ts'
 import { decodeNetlinkMessages, hasRulesetChange } from './netlink-decode.ts'

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { listDirectory } from '../../platform/files.ts'
+import { listDirectory } from '../../base/platform/files.ts'
 
 const SYSCTL_DIR = '/proc/sys'
 const buffer = Buffer.alloc(256)

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto'
 import { on, once } from 'node:events'
 import { SocketAddress } from 'node:net'
+import { openLoopbackUdpSocket } from '../../base/platform/native/vrf.ts'
 import { DIRECT_TIME_QUERY_PATTERN, type TimeDaemonReply } from '../../collect/linux/host/ntp.ts'
-import { openLoopbackUdpSocket } from '../../platform/native/vrf.ts'
 
 const TIMEOUT_MS = 3000
 

@@ -1,4 +1,5 @@
 import { open } from 'node:fs/promises'
+import { findExecutable } from '../../base/platform/native/spawn.ts'
 import {
   FRR_NOTHING_CONFIGURED_PATTERN,
   FRR_UNKNOWN_COMMAND_PATTERN,
@@ -7,7 +8,6 @@ import {
   formatFrrPathspaceHeader,
   VTYSH_NO_DAEMON_PATTERN,
 } from '../../collect/linux/core/frr.ts'
-import { findExecutable } from '../../platform/native/spawn.ts'
 import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import { commandEnvironment, execCommand, type SourceReadResult } from './exec.ts'
 

@@ -1,6 +1,6 @@
+import type { Logger } from '../../base/platform/log.ts'
 import type { Batch } from '../../base/protocol/batch.ts'
-import type { Logger } from '../../platform/log.ts'
-import { formatAge } from '../../text/format/duration.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import { BatchTimestamper } from '../identity/clock-tracking.ts'
 import { Spool } from './spool.ts'
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Logger } from '../../platform/log.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import type { LostBatchRanges } from './lost-batch-ranges.ts'
 import { findLastDamagedSeq, SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
 

@@ -10,9 +10,9 @@ import {
   writeSync,
 } from 'node:fs'
 import { crc32 } from 'node:zlib'
+import { useAndClose } from '../../base/platform/files.ts'
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../../base/platform/storage-format.ts'
 import type { Batch } from '../../base/protocol/batch.ts'
-import { useAndClose } from '../../platform/files.ts'
-import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 import type { LostBatchRange } from './lost-batch-ranges.ts'
 
 /**

@@ -1,6 +1,19 @@
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
 import { HairpinRedirect } from '../../access/ratelimit/hairpin-redirect.ts'
+import {
+  type ClusterSecrets,
+  generateAdminPassword,
+  readAdminPassword,
+  readSecrets,
+  repairSecrets,
+} from '../../base/config/secrets.ts'
 import { controllerReasons } from '../../base/messages/controller-reasons.ts'
+import { startLoop } from '../../base/platform/daemon/daemon.ts'
+import { createSupervisor, type ServiceSupervisor } from '../../base/platform/daemon/supervisor.ts'
+import { DamagedFileError, quarantineFile } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { shortenFingerprint } from '../../base/text/net/fingerprint.ts'
 import { pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import { ClusterKeyStore, openKeyFiles } from '../../cluster/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../../cluster/control/act/executor.ts'
@@ -21,20 +34,7 @@ import { RedisDataGuard } from '../../cluster/redis/data-guard.ts'
 import { DiskFlusher } from '../../cluster/redis/disk-flusher.ts'
 import { RedisFileHandover } from '../../cluster/redis/file-handover.ts'
 import { UnsavedDataTracker } from '../../cluster/redis/unsaved-data.ts'
-import {
-  type ClusterSecrets,
-  generateAdminPassword,
-  readAdminPassword,
-  readSecrets,
-  repairSecrets,
-} from '../../config/secrets.ts'
-import { startLoop } from '../../platform/daemon/daemon.ts'
-import { createSupervisor, type ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
-import { DamagedFileError, quarantineFile } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
 import { hasAdminSocket } from '../../store/client/admin-connection.ts'
-import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 import { VERSION } from '../../version.ts'
 import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
 

@@ -1,20 +1,20 @@
 import { mkdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
+import type { DaemonDeps } from '../../base/platform/daemon/daemon.ts'
+import { lockDirectory } from '../../base/platform/lock.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import {
+  getBoundAddress,
+  isAddressMissing,
+  type ServerAddresses,
+} from '../../base/platform/net/server-addresses.ts'
+import { requireSupportedFileFormats } from '../../base/platform/versioned-files.ts'
 import { ClusterState } from '../../cluster/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../../cluster/peers/local-address.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../cluster/pki/identity.ts'
 import { listServerNames } from '../../cluster/pki/server-names.ts'
 import { ensureHttpsCertificate } from '../../cluster/pki/service-certificates.ts'
-import type { DaemonDeps } from '../../platform/daemon/daemon.ts'
-import { lockDirectory } from '../../platform/lock.ts'
-import type { Logger } from '../../platform/log.ts'
-import {
-  getBoundAddress,
-  isAddressMissing,
-  type ServerAddresses,
-} from '../../platform/net/server-addresses.ts'
-import { requireSupportedFileFormats } from '../../platform/versioned-files.ts'
 
 export interface ClusterDaemonDeps extends Omit<DaemonDeps, 'address'> {
   /** Address to use. If undefined, the local address that appears in the server list is used. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { engineConflictSchema, formatEngineConflict } from '../../cluster/definitions/engine.ts'
-import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
+import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'

@@ -1,6 +1,6 @@
 import { settingErrors } from '../../settings/generated/messages.ts'
-import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
-import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
+import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
+import { TIME_OR_SNAPSHOT_EXAMPLES } from '../text/parse/time.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, withHttpStatus } from './catalog.ts'
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'

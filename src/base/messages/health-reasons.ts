@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { blockedPathsSchema, formatBlockedPaths } from '../../cluster/definitions/blocked-paths.ts'
 import { formatEngine, storeEngineSchema } from '../../cluster/definitions/engine.ts'
-import { formatAge } from '../../text/format/duration.ts'
+import { formatAge } from '../text/format/duration.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { nameListSchema, numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'

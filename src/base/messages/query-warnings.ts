@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { SITE_FAILURE_KINDS, SITE_FAILURES } from '../../settings/sites/failure.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
-import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import { formatAge } from '../text/format/duration.ts'
+import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
+import { toPrintable, truncatePrintable } from '../text/format/table.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { quotaReasons } from './quota-reasons.ts'
 import {

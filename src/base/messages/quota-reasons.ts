@@ -1,4 +1,4 @@
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../text/format/plurals-and-periods.ts'
 import { type CatalogValue, defineCatalog, defineMessage } from './catalog.ts'
 import { numberFactSchema } from './schemas.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 import { defineMessage, fixedMessage } from './catalog.ts'
 import { nameListSchema, optionalField, safeNameSchema } from './schemas.ts'
 

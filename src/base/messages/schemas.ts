@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 
 /** Building blocks and validation helpers for wire schemas. */
 

@@ -1,4 +1,4 @@
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../text/parse/time.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { FIXED_BY_HARDEN } from './hardening.ts'
 import {

@@ -1,6 +1,6 @@
 import { blockedPathsSchema, formatBlockedPaths } from '../../cluster/definitions/blocked-paths.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatBytes } from '../../text/format/units.ts'
+import { formatAge } from '../text/format/duration.ts'
+import { formatBytes } from '../text/format/units.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'

@@ -1,4 +1,4 @@
-import { shortenFingerprint } from '../../text/net/fingerprint.ts'
+import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { nameListSchema, numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 

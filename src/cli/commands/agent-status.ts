@@ -1,12 +1,12 @@
+import { readFileIfExists } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { NewerFormatError } from '../../base/platform/storage-format.ts'
+import { readVersionedFile } from '../../base/platform/versioned-files.ts'
 import type { AgentStatusFile } from '../../base/protocol/local-api.ts'
-import { readFileIfExists } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { NewerFormatError } from '../../platform/storage-format.ts'
-import { readVersionedFile } from '../../platform/versioned-files.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { convertTimesToSeconds } from '../../text/format/json.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { convertTimesToSeconds } from '../../base/text/format/json.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 
 /** The state of the local agent, as seen from its process and its status file. */
 export interface LocalAgentState {

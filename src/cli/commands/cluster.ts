@@ -1,5 +1,6 @@
 import { decommissionRoute, hardenRoute, showSecurityRoute } from '../../access/definitions/routes.ts'
 import type { RouteBody } from '../../base/protocol/route.ts'
+import { selectsSeveral } from '../../base/text/net/node-selector.ts'
 import { backUpRoute, showBackupsRoute } from '../../cluster/definitions/backup-routes.ts'
 import { createUnknownHealth, formatClusterHealth } from '../../cluster/definitions/health.ts'
 import {
@@ -17,7 +18,6 @@ import {
   stepDownRoute,
   trustServerRoute,
 } from '../../cluster/definitions/routes.ts'
-import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'
 

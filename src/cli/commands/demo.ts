@@ -2,7 +2,7 @@
  * `netq demo` as far as the CLI knows it. `bin/netq` runs the demo itself, so that it works before anything
  * is built. It is kept out of the grammar, where it would shadow a host named `demo`.
  */
-import { INSTALLATION_KIND } from '../../platform/install-location.ts'
+import { INSTALLATION_KIND } from '../../base/platform/install-location.ts'
 import type { CliCommand } from '../core/command.ts'
 
 /** The Debian packages have no demo: it would compete with their services for the ports. */

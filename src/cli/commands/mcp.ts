@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { BUNDLE_DIR } from '../../platform/install-location.ts'
+import { BUNDLE_DIR } from '../../base/platform/install-location.ts'
 import type { CommandContext } from '../core/command.ts'
 
 /** The server is a separate bundle, because every command reads the whole of this one. */

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import type { CommandContext } from '../core/command.ts'
 import { writeToStream } from '../core/io.ts'
 import { fetchQueryJson } from '../core/remote-command.ts'

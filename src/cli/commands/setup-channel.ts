@@ -1,8 +1,8 @@
 /** The step of `netq setup` that adds a channel and tests it. */
 
 import { UserError } from '../../base/messages/exit-status.ts'
+import { isHttpUrl } from '../../base/text/net/http-url.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { isHttpUrl } from '../../text/net/http-url.ts'
 import type { AnswerRule, Questioner } from './setup-questions.ts'
 
 interface ChannelValue extends Required<AnswerRule> {

@@ -1,12 +1,12 @@
 /** `netq setup`: asks what its flags leave open, and runs the ordinary commands for each answer at once. */
 
 import { isIP } from 'node:net'
+import { findServerListProblem } from '../../base/config/server-list-validation.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { mayLockOut } from '../../base/messages/hardening.ts'
-import { findServerListProblem } from '../../config/server-list-validation.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { AdminActionStep } from '../../console/definitions/console-api.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
 import { captureCommand, runSubcommand } from '../core/subcommand.ts'

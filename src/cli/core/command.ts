@@ -1,6 +1,6 @@
+import { compileUsage, type UsageGrammar } from '../../base/grammar/grammar.ts'
+import { findPlaceholderHelp, type PlaceholderHelp } from '../../base/grammar/placeholder-types.ts'
 import type { AdminRoute } from '../../base/protocol/route.ts'
-import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
-import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toObjectForm } from '../parse/object-forms.ts'
 import type { CommandIo } from './io.ts'
@@ -25,14 +25,14 @@ export interface CommandContext {
 export type CommandHandler = (args: QueryArguments, context: CommandContext) => Promise<number>
 
 interface CommandHelp {
-  /** Usage line without `netq`; see grammar/grammar.ts for the notation. */
+  /** Usage line without `netq`; see base/grammar/grammar.ts for the notation. */
   readonly usage: string
   /** Shown in help instead of `usage`, for commands that parse loosely in order to give better errors. */
   readonly displayUsage?: readonly string[]
   /** Maps the earlier spelling of a keyword to the one in `usage`; see parse/aliases.ts. */
   readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
-  /** Help for values whose names are not described in grammar/placeholder-types.ts. */
+  /** Help for values whose names are not described in base/grammar/placeholder-types.ts. */
   readonly values?: Readonly<Record<string, PlaceholderHelp | string>>
   /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]

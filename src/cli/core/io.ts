@@ -1,11 +1,11 @@
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { colorize } from '../../base/text/format/color.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
+import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
+import { TextWrapper } from '../../base/text/format/wrap.ts'
+import type { ParsedErrorResponse } from '../../base/text/parse/error-response.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { colorize } from '../../text/format/color.ts'
-import { toSafeJson } from '../../text/format/json.ts'
-import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
-import { TextWrapper } from '../../text/format/wrap.ts'
-import type { ParsedErrorResponse } from '../../text/parse/error-response.ts'
 
 /** Reported when a command requires confirmation and the user cannot be prompted. */
 export const NOT_CONFIRMED_ERROR: ParsedErrorResponse = {
@@ -37,7 +37,7 @@ export async function printCommandError(
   else await printText()
   if (args.junit) {
     // Some CI systems take an empty report for a pass.
-    const { formatJunit } = await import('../../text/format/junit.ts')
+    const { formatJunit } = await import('../../base/text/format/junit.ts')
     const cases = [
       { name: 'netq', verdict: 'unknown', message: failure.code, details: failure.sentence },
     ] as const

@@ -1,10 +1,10 @@
 import { openSync, readSync } from 'node:fs'
+import { decodeUserText } from '../../base/config/text-decoding.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
+import { useAndClose } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
-import { decodeUserText } from '../../config/text-decoding.ts'
-import { useAndClose } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
-import { containsPrivateKey } from '../../text/parse/age-keys.ts'
+import { containsPrivateKey } from '../../base/text/parse/age-keys.ts'
 
 export const STDIN_PATH = '/dev/stdin'
 

@@ -1,6 +1,6 @@
+import { decodeUserText } from '../../base/config/text-decoding.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
-import { decodeUserText } from '../../config/text-decoding.ts'
-import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
+import { adviseOnFormat, type PemContent } from '../../base/platform/net/certificate-formats.ts'
 import { readKeyBytes } from './key-files.ts'
 
 /** Throws UserError with the advice for each file that has another format. The server validates the rest. */

@@ -1,11 +1,11 @@
 import { dirname, join, resolve } from 'node:path'
-import { readFileIfExists } from '../../platform/files.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
 import {
   belongsToAnotherUser,
   findDemoDirectory,
   INSTALLATION_KIND,
-} from '../../platform/install-location.ts'
-import { errorMessage } from '../../platform/log.ts'
+} from '../../base/platform/install-location.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 
 /** The root directory of a server or node. It has a name and address only in a demo. */
 export interface CliTarget {

@@ -1,5 +1,3 @@
-import { getStringArgument } from '../../tables/core/filters.ts'
-import type { QueryArguments } from '../../tables/core/table.ts'
 import {
   findRangeReference,
   isSnapshotName,
@@ -8,7 +6,9 @@ import {
   shareQueryZone,
   shareZone,
   toPortableTime,
-} from '../../text/parse/time.ts'
+} from '../../base/text/parse/time.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 
 const TIME_VALUES = ['text-time', 'text-endtime']
 const OVER_A_YEAR_MS = 400 * 86_400_000

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 
 /** Limit on a response head or a chunk header. The value is that of node:http. */
 const MAX_HEAD_BYTES = 16 * 1024

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
+import { decodeUserText } from '../../base/config/text-decoding.ts'
+import { STANDARD_INPUT } from '../../base/grammar/placeholder-types.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import type { UploadFileRequest } from '../../base/protocol/local-api.ts'
-import { decodeUserText } from '../../config/text-decoding.ts'
-import { STANDARD_INPUT } from '../../grammar/placeholder-types.ts'
-import { errorMessage } from '../../platform/log.ts'
 
 /** Leaves room for the request's flags. */
 const REQUEST_FLAGS_BYTES = 100

@@ -1,11 +1,11 @@
-import { isAbbreviation } from '../../grammar/abbreviations.ts'
-import { isLateKeyword } from '../../grammar/late-keywords.ts'
-import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
-import { normalizeArguments } from '../../grammar/normalize-arguments.ts'
-import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
+import { isAbbreviation } from '../../base/grammar/abbreviations.ts'
+import { isLateKeyword } from '../../base/grammar/late-keywords.ts'
+import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../base/grammar/match.ts'
+import { normalizeArguments } from '../../base/grammar/normalize-arguments.ts'
+import { findPlaceholderType } from '../../base/grammar/placeholder-types.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { findNearestWord } from '../../base/text/parse/edit-distance.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { findNearestWord } from '../../text/parse/edit-distance.ts'
 import {
   type CliCommand,
   type CommandPrefixTest,

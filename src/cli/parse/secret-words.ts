@@ -1,5 +1,5 @@
+import { editDistance } from '../../base/text/parse/edit-distance.ts'
 import { LOGIN_TYPES } from '../../settings/devices/login-types.ts'
-import { editDistance } from '../../text/parse/edit-distance.ts'
 import { CHANNEL_TYPES } from './object-forms.ts'
 
 const SECRET_KEYWORD_PATTERN = /^(community|snmp-?v?[123]c?)(=|$)/i

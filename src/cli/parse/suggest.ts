@@ -1,4 +1,4 @@
-import { editDistance, findNearestWord } from '../../text/parse/edit-distance.ts'
+import { editDistance, findNearestWord } from '../../base/text/parse/edit-distance.ts'
 import { type CliCommand, getCommandGrammar } from '../core/command.ts'
 
 /* "Did you mean" suggestions, based on edit distance. */

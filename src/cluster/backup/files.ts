@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
-import { listDirectory } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
+import { listDirectory } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 
 export type BackupServerRole = 'master' | 'replica'
 

@@ -4,12 +4,14 @@ import { createReadStream, mkdirSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { Readable } from 'node:stream'
-import { readServiceAccount } from '../../platform/accounts.ts'
-import { decryptStream, WrongKeyError } from '../../platform/age.ts'
-import { openUntrustedFile, syncDirectory } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { NewerFormatError } from '../../platform/storage-format.ts'
+import { readServiceAccount } from '../../base/platform/accounts.ts'
+import { decryptStream, WrongKeyError } from '../../base/platform/age.ts'
+import { openUntrustedFile, syncDirectory } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { NewerFormatError } from '../../base/platform/storage-format.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
+import { isAgeRecipient } from '../../base/text/parse/age-keys.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../store/client/keys.ts'
 import {
   formatStagedBackupName,
@@ -22,8 +24,6 @@ import {
   readCompleteBackup,
   sumFileSizes,
 } from '../../store/history-backup-layout.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
-import { isAgeRecipient } from '../../text/parse/age-keys.ts'
 import { requireIdentities } from './encryption.ts'
 import { readSpareDiskBytes } from './retention.ts'
 

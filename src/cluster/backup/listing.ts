@@ -1,9 +1,9 @@
+import { formatAge } from '../../base/text/format/duration.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatTable } from '../../base/text/format/table.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { type HistoryBackup, sumFileSizes } from '../../store/history-backup-layout.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatTable } from '../../text/format/table.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { BackupFile } from './files.ts'
 
 export interface BackupListing {

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, statSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
-import type { BackupSettings } from '../../config/netq-yml.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
+import type { BackupSettings } from '../../base/config/netq-yml.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
 import type { BackupFile } from './files.ts'
 
 /** Space left for other users of a file system: this fraction, and at least MIN_RESERVED_BYTES. */

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 /** The values by which a backup is compared with the store. */
 export interface StoreSummary {

@@ -13,12 +13,16 @@ import { Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
-import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
-import { hasSystemd } from '../../platform/daemon/systemd.ts'
-import { type FileOwner, listDirectory, openUntrustedFile } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { readLiveProcess } from '../../platform/process-identity.ts'
-import { findEngineProgram } from '../../platform/store-engine.ts'
+import {
+  readServiceAccount,
+  removeAsServiceUser,
+  serviceUserCommandPrefix,
+} from '../../base/platform/accounts.ts'
+import { hasSystemd } from '../../base/platform/daemon/systemd.ts'
+import { type FileOwner, listDirectory, openUntrustedFile } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { readLiveProcess } from '../../base/platform/process-identity.ts'
+import { findEngineProgram } from '../../base/platform/store-engine.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
-import type { InstallPaths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { AofSnapshot } from './aof-snapshot.ts'
 import { encryptFile, readBackupRecipients } from './encryption.ts'

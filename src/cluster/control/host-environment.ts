@@ -2,18 +2,18 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
-import { readRedisAccount } from '../../platform/accounts.ts'
-import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
-import { SYSTEM_CLOCK } from '../../platform/clock.ts'
-import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
+import { readRedisAccount } from '../../base/platform/accounts.ts'
+import { ENCRYPTED_SUFFIX } from '../../base/platform/age.ts'
+import { SYSTEM_CLOCK } from '../../base/platform/clock.ts'
+import type { ServiceSupervisor } from '../../base/platform/daemon/supervisor.ts'
 import {
   commitTempFile,
   quarantineIfDirectory,
   readIfRegularFile,
   replaceFile,
-} from '../../platform/files.ts'
-import type { Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+} from '../../base/platform/files.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'

@@ -46,7 +46,7 @@ const server = z
   })
   .transform(({ status, state, ...rest }) => ({ ...rest, status: decodeServerStatus({ status, state }) }))
 
-/** A change of master, with its write gap (text/format/failover-write-gap.ts) if known. */
+/** A change of master, with its write gap (base/text/format/failover-write-gap.ts) if known. */
 const masterChange = z.object({
   time,
   to: shortText,

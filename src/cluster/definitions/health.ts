@@ -1,5 +1,5 @@
 import type { MessageJson } from '../../base/messages/catalog.ts'
-import { toSafeJson } from '../../text/format/json.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
 
 /** The result of `netq config ts check`. This is also its JSON output. */
 export interface ClusterHealth {

@@ -7,8 +7,8 @@ import {
   safeNameSchema,
   safeTextSchema,
 } from '../../base/messages/schemas.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 import { type DeliveryRecord, SEVERITIES } from '../../notifier/definitions/notifications.ts'
-import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { serverReportSchema } from './peer-report.ts'
 import { RESTORE_STAGING_STEPS, STAGING_REDIS_COMMANDS } from './restore-staging.ts'
 

@@ -1,7 +1,7 @@
 /** The admin API's routes that change the members of the cluster, and report their state. */
 
 import type { AdminRoute } from '../../base/protocol/route.ts'
-import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 import { MAX_JOIN_LINE_MS } from './server-join.ts'
 
 export const addServersRoute = {

@@ -1,7 +1,7 @@
+import type { MetricFamily, MetricSample } from '../../base/text/format/prometheus.ts'
 import { ALERTS_DUTY, isUnreachable } from '../../detect/definitions/alerts/duties.ts'
 import type { HistoryStats } from '../../history/definitions/history-stats.ts'
 import type { QueryLatencies } from '../../query/definitions/query-latency.ts'
-import type { MetricFamily, MetricSample } from '../../text/format/prometheus.ts'
 import type { ConnectionStats } from '../definitions/connection-stats.ts'
 import type { MemoryBreakdown } from '../definitions/server-report.ts'
 import {

@@ -1,4 +1,4 @@
-import { isAddressMissing, type ServerAddresses } from '../../platform/net/server-addresses.ts'
+import { isAddressMissing, type ServerAddresses } from '../../base/platform/net/server-addresses.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { findSourceAddress, listLocalAddresses } from './local-address.ts'
 

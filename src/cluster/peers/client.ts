@@ -2,27 +2,27 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ServerClients } from '../../access/definitions/read-access.ts'
+import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
+import { type Destination, readResponseBody, sendRequest } from '../../base/http/client/request.ts'
 import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
 import { unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { getBoundAddress } from '../../base/platform/net/server-addresses.ts'
 import type { RouteBody } from '../../base/protocol/route.ts'
 import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
 } from '../../detect/definitions/baseline-commands.ts'
-import { PinnedPool } from '../../http/client/pinned-pool.ts'
-import { type Destination, readResponseBody, sendRequest } from '../../http/client/request.ts'
-import { errorMessage } from '../../platform/log.ts'
-import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
 } from '../../settings/framework/setting-writes.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,

@@ -1,8 +1,8 @@
 import { lstatSync } from 'node:fs'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { readVersionedFile } from '../../platform/versioned-files.ts'
+import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { readVersionedFile } from '../../base/platform/versioned-files.ts'
 import { findMisplacement, type Misplacement } from '../definitions/misplacement.ts'
 import type {
   ClusterChangeProposal,

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { readIfRegularFile, replaceFile } from '../../platform/files.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
+import { readIfRegularFile, replaceFile } from '../../base/platform/files.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 
 const recordSchema = z.object({
   /** The SHA-256 of the token. */

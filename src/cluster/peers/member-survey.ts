@@ -1,6 +1,6 @@
+import { fetchProbeStatus } from '../../base/http/client/health-probe.ts'
 import { HEALTH_PORT } from '../../base/protocol/local-api.ts'
 import type { Route } from '../../base/protocol/route.ts'
-import { fetchProbeStatus } from '../../http/client/health-probe.ts'
 import { primaryProbeRoute } from '../definitions/health-routes.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'

@@ -1,7 +1,7 @@
 import { isIP, isIPv4 } from 'node:net'
-import { isInContainer } from '../../platform/daemon/container.ts'
-import { readIfRegularFile, replaceFile } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { isInContainer } from '../../base/platform/daemon/container.ts'
+import { readIfRegularFile, replaceFile } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { ClusterHealth } from '../definitions/health.ts'
 import { listLocalAddresses } from './local-address.ts'
 

@@ -4,28 +4,28 @@ import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
 import type { ServerClients } from '../../access/definitions/read-access.ts'
-import { errorToProblem } from '../../base/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../base/messages/problem.ts'
-import type { Route, RouteInput } from '../../base/protocol/route.ts'
-import type { BaselineCommand, BaselineOutcome } from '../../detect/definitions/baseline-commands.ts'
 import {
   getRemoteAddress,
   limitConnections,
   SLOW_REQUEST_CHECK_INTERVAL_MS,
-} from '../../http/connection-limiter.ts'
-import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import { parseRouteBody } from '../../http/serve-route.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import type { Logger } from '../../platform/log.ts'
-import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
+} from '../../base/http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../base/http/fastify-options.ts'
+import { parseRouteBody } from '../../base/http/serve-route.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../base/http/unexpected-error.ts'
+import { errorToProblem } from '../../base/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../base/messages/problem.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { getPeerFingerprint } from '../../base/platform/net/tls-connect.ts'
+import type { Route, RouteInput } from '../../base/protocol/route.ts'
+import { normalizeIp } from '../../base/text/net/ip.ts'
+import type { BaselineCommand, BaselineOutcome } from '../../detect/definitions/baseline-commands.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
 } from '../../settings/framework/setting-writes.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,

@@ -1,5 +1,5 @@
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { ServerReport } from '../definitions/server-report.ts'
 import { type CertificateDetails, describeCertificate } from './certificate-validation.ts'
 import type { ServerTlsIdentity } from './identity.ts'

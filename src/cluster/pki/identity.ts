@@ -1,7 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
-import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import {
+  quarantineFile,
+  readIfRegularFile,
+  replaceFile,
+  writeRecoveryCopy,
+} from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { HTTPS_SERVER_NAME } from '../definitions/connection-stats.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 

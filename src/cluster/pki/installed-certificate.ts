@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { readFileIfExists, readIfRegularFile, replaceFile, syncDirectory } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import { adviseOnFormat, type PemContent } from '../../base/platform/net/certificate-formats.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
-import { readFileIfExists, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { classifyCertificate } from '../definitions/installed-certificate.ts'
 import {
   type CertificateDetails,

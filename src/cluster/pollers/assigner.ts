@@ -1,5 +1,5 @@
 import { hash, randomBytes } from 'node:crypto'
-import type { Logger } from '../../platform/log.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAssignments, readDeviceReach, readPollers } from '../../store/read/pollers.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
-import { isSocketInUse } from '../../platform/net/unix-listen.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { isSocketInUse } from '../../base/platform/net/unix-listen.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 
 /**

@@ -1,8 +1,14 @@
 import { type AssignedPair, probePairSchema } from '../../agent/definitions/probe-assignment.ts'
 import { isRecent } from '../../base/protocol/recency.ts'
+import {
+  containsSubnet,
+  formatIp,
+  type IpPrefix,
+  parsePrefix,
+  toNetworkAddress,
+} from '../../base/text/net/ip.ts'
 import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
 import { isPhysicalPortName } from '../../tables/link/link.ts'
-import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { forEachInSlices } from './time-slices.ts'
 
 /** Bounds the memory that one agent's rows can take. */

@@ -6,10 +6,10 @@ import {
   toPairKey,
 } from '../../agent/definitions/probe-assignment.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
+import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../query/definitions/store-reader.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
-import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
-import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import type { Endpoint } from './endpoints.ts'
 import { forEachInSlices } from './time-slices.ts'
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../config/secrets.ts'
+import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../base/config/secrets.ts'
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import {
   ADMIN_USER,

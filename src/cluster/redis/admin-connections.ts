@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import type { ClusterSecrets } from '../../config/secrets.ts'
-import { getBoundAddress } from '../../platform/net/server-addresses.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import type { ClusterSecrets } from '../../base/config/secrets.ts'
+import { getBoundAddress } from '../../base/platform/net/server-addresses.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
 

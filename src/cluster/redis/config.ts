@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto'
 import { lstatSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
-import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../base/config/secrets.ts'
+import { readFileIfExists, readIfRegularFile } from '../../base/platform/files.ts'
 import {
   ALL_ADDRESSES,
   getBoundAddress,
   getListenAddress,
   type ServerAddresses,
-} from '../../platform/net/server-addresses.ts'
-import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
-import { readUsableMemoryBytes } from '../../platform/usable-memory.ts'
+} from '../../base/platform/net/server-addresses.ts'
+import { type InstallPaths, resolvePaths } from '../../base/platform/paths.ts'
+import { readUsableMemoryBytes } from '../../base/platform/usable-memory.ts'
 import {
   REDIS_PORT,
   REPLICA_USER,

@@ -1,8 +1,8 @@
 import { lstatSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { attempt } from '../../attempt.ts'
-import { readRedisAccount, readUserName } from '../../platform/accounts.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { attempt } from '../../base/attempt.ts'
+import { readRedisAccount, readUserName } from '../../base/platform/accounts.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import {
   AOF_DIRECTORY,
   AOF_MANIFEST,

@@ -13,11 +13,12 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { buildUserPrefix, readRedisAccount, removeAsServiceUser } from '../../platform/accounts.ts'
-import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import { listDirectory, syncDirectory } from '../../platform/files.ts'
-import type { Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { buildUserPrefix, readRedisAccount, removeAsServiceUser } from '../../base/platform/accounts.ts'
+import { BUNDLE_DIR } from '../../base/platform/daemon/supervisor.ts'
+import { listDirectory, syncDirectory } from '../../base/platform/files.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import {
   AOF_DIRECTORY,
   AOF_MANIFEST,
@@ -28,7 +29,6 @@ import {
 } from '../../store/aof/format.ts'
 import { type AofCut, findAofHoles } from '../../store/aof/repair.ts'
 import { createSyncedPosition, SYNCED_POSITION_FILE } from '../../store/aof/synced-position.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 /** Why the installed engine cannot load the data. Data in a newer format is intact. */
 export type AofProblem = 'corrupt' | 'newer-format'

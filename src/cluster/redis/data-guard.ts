@@ -1,16 +1,16 @@
 import { existsSync, lstatSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { attempt } from '../../attempt.ts'
-import { listDirectory, readFileIfExists, replaceFile, syncDirectory } from '../../platform/files.ts'
-import type { Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { attempt } from '../../base/attempt.ts'
+import { listDirectory, readFileIfExists, replaceFile, syncDirectory } from '../../base/platform/files.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { AOF_DIRECTORY, AOF_MANIFEST } from '../../store/aof/format.ts'
 import { type AofInspection, inspectAof } from '../../store/aof/inspect.ts'
 import { recordRepairedAof } from '../../store/aof/live-aof.ts'
 import type { AofCut } from '../../store/aof/repair.ts'
 import { hasPositionFile, NO_DATA_VERSION, readSyncedPosition } from '../../store/aof/synced-position.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import {
   type DataDamage,
   type DataVersion,

@@ -1,5 +1,5 @@
+import { toClientSubnet } from '../../base/text/net/ip.ts'
 import type { RedisClientInfo } from '../../store/client/client-list.ts'
-import { toClientSubnet } from '../../text/net/ip.ts'
 
 /**
  * Replaces each IPv6 address by its /64, so that a host with many addresses gets a single share.

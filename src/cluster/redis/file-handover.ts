@@ -1,10 +1,10 @@
 import { constants, fchmodSync, fchownSync, fstatSync, lstatSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { ensureServiceLogFile, readRedisAccount, readServiceAccount } from '../../platform/accounts.ts'
-import { type FileOwner, listDirectory, readFileIfExists, useAndClose } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import type { ServiceSupervisor } from '../../platform/service-catalog.ts'
+import { ensureServiceLogFile, readRedisAccount, readServiceAccount } from '../../base/platform/accounts.ts'
+import { type FileOwner, listDirectory, readFileIfExists, useAndClose } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import type { ServiceSupervisor } from '../../base/platform/service-catalog.ts'
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants
 

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { ClusterSecrets } from '../../config/secrets.ts'
+import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import { listClients } from '../../store/client/client-list.ts'
 import {
   NOTIFIER_USER,

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
+import { formatEndpoint, stripBrackets } from '../../base/text/net/endpoint.ts'
+import { toClientSubnet } from '../../base/text/net/ip.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
-import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
-import { toClientSubnet } from '../../text/net/ip.ts'
 import type { RedisProcess } from '../definitions/connection-stats.ts'
 
 const run = promisify(execFile)

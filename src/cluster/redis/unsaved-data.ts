@@ -1,4 +1,4 @@
-import { errorMessage, type Logger } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { AofFlushError, type FlushFailureKind } from '../../store/aof/flush-error.ts'
 import type { ServerReport, UnsavedData } from '../definitions/server-report.ts'
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../base/config/secrets.ts'
 
 const PLACEHOLDER = '<hidden>'
 /** Redacting a shorter secret would also remove common words. */

@@ -1,9 +1,9 @@
 /** Addresses, and the other layer 3 settings of interfaces. */
 
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
-import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { findSections, findSetting, listSettings } from '../vendors/config.ts'
 import { buildRows, toSortedSet } from '../vendors/rows.ts'
 import {

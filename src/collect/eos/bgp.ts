@@ -1,5 +1,5 @@
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import { DEFAULT_VRF } from '../readings.ts'
 import type { BgpSession } from '../vendors/bgp.ts'
 import { type ConfigSection, findSections, flattenConfig } from '../vendors/config.ts'

@@ -1,6 +1,6 @@
 /** Joins what the state, the VRFs and the configuration report about each interface. */
 
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import { DEFAULT_VRF } from '../readings.ts'
 import { type ConfigSection, findSections, findSetting } from '../vendors/config.ts'
 import { type ParsedEntries, parseEach } from '../vendors/rows.ts'

@@ -1,9 +1,9 @@
 /** Addresses, and the other layer 3 settings of interfaces. */
 
+import { isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
-import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { DEFAULT_VRF } from '../readings.ts'
 import {
   type ConfigSection,

@@ -1,6 +1,6 @@
 /** Joins what the state, the routing instances and the configuration report about each port and unit. */
 
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import { type ConfigSection, findSections } from '../vendors/config.ts'
 import { type ParsedEntries, parseEach } from '../vendors/rows.ts'
 import { memoizeLast, requireValue } from '../vendors/values.ts'

@@ -1,8 +1,8 @@
 /** Routes, and the neighbors of ARP and NDP. */
 
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { isLoopbackOrLinkLocal, routeTable } from '../../tables/l3/route.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 import type { PartialRow } from '../readings.ts'
 import { buildRows, formatNexthop, toSortedSet } from '../vendors/rows.ts'
 import { requireValue, toIp, toMac } from '../vendors/values.ts'

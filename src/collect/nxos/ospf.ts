@@ -1,6 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { toOspfRow } from '../../tables/routing/ospf-row.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { findSetting } from '../vendors/config.ts'
 import { OSPF_DAEMON, toOspfArea, toOspfState } from '../vendors/ospf.ts'
 import { buildRows, parseEach } from '../vendors/rows.ts'

@@ -1,6 +1,6 @@
 /** VXLAN and EVPN, from `show nve`. Route targets are only in the configuration. */
 
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import {

@@ -1,8 +1,8 @@
 /** Interface addresses, from both tables of IP-MIB, and whether the device forwards. */
 
+import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
-import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../readings.ts'
 import { createUnlistedInterface, type DeviceInterface, type InterfaceDirectory } from './interfaces.ts'

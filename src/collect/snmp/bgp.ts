@@ -1,9 +1,9 @@
 /** BGP sessions. BGP4-MIB has only IPv4 peers, so a vendor's table is preferred. */
 
 import { isIP } from 'node:net'
+import { formatIp, parsePrefix } from '../../base/text/net/ip.ts'
 import type { BgpSource } from '../../settings/devices/profile.ts'
 import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../tables/routing/bgp.ts'
-import { formatIp, parsePrefix } from '../../text/net/ip.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../readings.ts'
 import { formatAddress, isUnspecified, parseLastInetAddress, toArcs } from './ip-indexes.ts'

@@ -1,7 +1,7 @@
 /** What rarely changes in IF-MIB: the name, kind, MTU and address of each interface. */
 
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { isPhysicalPortName } from '../../tables/link/link.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import { type Columns, defineColumns, MIB_2 } from './mib-reader.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { createNameNumberer, toInteger, toMac, toText } from './values.ts'

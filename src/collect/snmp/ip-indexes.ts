@@ -1,6 +1,6 @@
 /** Decodes the IP addresses in table indexes. */
 
-import { formatIp } from '../../text/net/ip.ts'
+import { formatIp } from '../../base/text/net/ip.ts'
 
 export const toArcs = (index: string): number[] => index.split('.').map(Number)
 

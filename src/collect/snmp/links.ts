@@ -1,8 +1,8 @@
 /** The rows of `link` and `port`: the state in IF-MIB, joined with what is known of each interface. */
 
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { formatSpeed, physicalPortTable } from '../../tables/link/port.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../readings.ts'
 import type { PortSpeeds } from './counters.ts'

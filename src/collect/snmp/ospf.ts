@@ -1,8 +1,8 @@
 /** OSPFv2 interfaces and neighbors, from OSPF-MIB. It does not report whether an interface is passive. */
 
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { type OspfNeighbor, toOspfRow } from '../../tables/routing/ospf-row.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, toReading } from '../readings.ts'
 import type { DeviceAddresses, InterfaceAddress } from './addresses.ts'

@@ -1,8 +1,8 @@
 /** Turns the entries of a route table into rows. */
 
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatIp, toNetworkAddress } from '../../base/text/net/ip.ts'
 import { isLoopbackOrLinkLocal, routeTable } from '../../tables/l3/route.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../readings.ts'
 import { type DeviceAddresses, findConnectedAddress } from './addresses.ts'

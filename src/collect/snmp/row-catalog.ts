@@ -1,5 +1,5 @@
+import { compileGlob } from '../../base/text/parse/glob.ts'
 import type { SensorSource } from '../../settings/devices/profile.ts'
-import { compileGlob } from '../../text/parse/glob.ts'
 import type { MibReader } from './mib-reader.ts'
 import type { SnmpColumn } from './reader.ts'
 import { type MaybeValue, toInteger, toText } from './values.ts'

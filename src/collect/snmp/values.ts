@@ -1,7 +1,7 @@
 /** Converts SNMP values. A missing value, or one of the wrong type, becomes undefined. */
 
 import { isIPv4 } from 'node:net'
-import { truncatePrintable } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { SnmpValue } from './reader.ts'
 
 export type MaybeValue = SnmpValue | undefined

@@ -1,7 +1,7 @@
 /** Bridge ports and their VLANs, from BRIDGE-MIB, Q-BRIDGE-MIB and the MIBs that vendors have instead. */
 
+import { mergeVlanRanges } from '../../base/text/parse/number-ranges.ts'
 import { vlanTable } from '../../tables/l2/vlan.ts'
-import { mergeVlanRanges } from '../../text/parse/number-ranges.ts'
 import type { TableReading } from '../driver.ts'
 import { NOT_PROVIDED, type PartialRow, toReading } from '../readings.ts'
 import { type InterfaceDirectory, MAX_VLAN } from './interfaces.ts'

@@ -1,6 +1,6 @@
 /** FRR's spellings of OSPF's states and areas. */
 
-import { formatIp } from '../../text/net/ip.ts'
+import { formatIp } from '../../base/text/net/ip.ts'
 import { toInteger, toText } from './values.ts'
 
 /** The table's name for OSPFv2. */

@@ -1,7 +1,7 @@
 /** Builds rows that follow the conventions in README.md. */
 
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { type PartialRow, toCompleteRows } from '../readings.ts'
 import type { ParsedRows } from './vendor.ts'
 

@@ -1,9 +1,9 @@
 /** Accessors for untrusted output. `to...` treats a wrong type as missing, and `require...` throws. */
 
 import { isIP } from 'node:net'
-import { normalizeIp } from '../../text/net/ip.ts'
-import { parseTypedMac } from '../../text/net/typed-address.ts'
-import { isJsonObject } from '../../text/parse/json.ts'
+import { normalizeIp } from '../../base/text/net/ip.ts'
+import { parseTypedMac } from '../../base/text/net/typed-address.ts'
+import { isJsonObject } from '../../base/text/parse/json.ts'
 
 export type Fields = Readonly<Record<string, unknown>>
 

@@ -1,5 +1,5 @@
+import { mergeVlanRanges } from '../../base/text/parse/number-ranges.ts'
 import { vlanTable } from '../../tables/l2/vlan.ts'
-import { mergeVlanRanges } from '../../text/parse/number-ranges.ts'
 import { buildRows } from './rows.ts'
 import { toInteger } from './values.ts'
 import type { ParsedRows } from './vendor.ts'

@@ -1,6 +1,6 @@
+import { formatAge } from '../../base/text/format/duration.ts'
+import { formatNames } from '../../base/text/format/names.ts'
 import type { Severity } from '../../notifier/definitions/notifications.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatNames } from '../../text/format/names.ts'
 import type { ProbableCause, StoredAlert } from '../definitions/alerts/alert.ts'
 import {
   type Diagnosis,

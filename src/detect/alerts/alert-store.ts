@@ -1,4 +1,5 @@
 import { parseStoredRowText } from '../../base/protocol/batch.ts'
+import { parseDuration } from '../../base/text/parse/time.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
 import { alertSeveritySetting, flapHoldSetting } from '../../settings/alerts/schema.ts'
@@ -15,7 +16,6 @@ import type { ChangeLog } from '../../store/read/log-reader.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,

@@ -1,4 +1,4 @@
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import type { LagContext } from './lagging-views.ts'
 import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
+import type { Labels } from '../../base/text/net/labels.ts'
 import type { NotifierSettings } from '../../notifier/config/parse.ts'
-import type { Labels } from '../../text/net/labels.ts'
 import type { AlertingStatus } from '../definitions/alerts/alert.ts'
 import type { ConditionSource } from '../definitions/alerts/condition.ts'
 import { NO_WIRING } from '../definitions/alerts/diagnosis.ts'

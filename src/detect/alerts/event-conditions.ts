@@ -1,7 +1,7 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import { isCoveredByAlerts } from '../definitions/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../definitions/alerts/condition.ts'
 import {

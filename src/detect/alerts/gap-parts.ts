@@ -1,5 +1,5 @@
-import { formatNames } from '../../text/format/names.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatNames } from '../../base/text/format/names.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import type { Diagnosis, RouteGap } from '../definitions/alerts/diagnosis.ts'
 import { ONSET_MS } from '../definitions/alerts/timing.ts'

@@ -1,6 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { isPointToPointSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { isPointToPointSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { isInternet, isMeasuredLoss, type TrafficLoss } from '../definitions/alerts/diagnosis.ts'
 import { selectVictims } from '../definitions/alerts/victims.ts'
 import type { NetworkGraph } from './network-graph.ts'

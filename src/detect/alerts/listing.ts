@@ -1,4 +1,4 @@
-import { shortenAtClause } from '../../text/format/clauses.ts'
+import { shortenAtClause } from '../../base/text/format/clauses.ts'
 import type { StoredAlert, StoredCondition } from '../definitions/alerts/alert.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'

@@ -1,4 +1,4 @@
-import { isPointToPointSubnet } from '../../text/net/ip.ts'
+import { isPointToPointSubnet } from '../../base/text/net/ip.ts'
 import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import type { TrafficLoss, Wiring } from '../definitions/alerts/diagnosis.ts'
 import { getDiagnosis } from './tracked-condition.ts'

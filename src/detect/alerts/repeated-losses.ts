@@ -1,6 +1,6 @@
 /** Recognizes a second fault on paths that an older alert already reports as lost. */
 
-import { isInSubnet } from '../../text/net/ip.ts'
+import { isInSubnet } from '../../base/text/net/ip.ts'
 import { formatScope, type LostPairs } from '../definitions/alerts/diagnosis.ts'
 import { ONSET_MS } from '../definitions/alerts/timing.ts'
 import { findUserLoss } from './impact.ts'

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
+import { serveRoute } from '../../base/http/serve-route.ts'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
@@ -11,7 +12,6 @@ import {
 } from '../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { runTokenChange } from '../../cluster/api/core/token-change.ts'
-import { serveRoute } from '../../http/serve-route.ts'
 import { alertIdSchema, commentSchema } from '../definitions/alerts/acknowledgment.ts'
 import {
   type AlertAcknowledgment,

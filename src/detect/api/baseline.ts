@@ -1,6 +1,10 @@
 import type { FastifyInstance } from 'fastify'
+import { callRoute } from '../../base/http/client/call-route.ts'
+import { serveRoute } from '../../base/http/serve-route.ts'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
@@ -9,10 +13,6 @@ import {
   type MasterWriteDeps,
   replyWithCommandResults,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { callRoute } from '../../http/client/call-route.ts'
-import { serveRoute } from '../../http/serve-route.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
 import { runQueryRoute } from '../../query/definitions/routes.ts'
 import { EDIT_BASELINE_QUERY } from '../../query/definitions/specs.ts'
 import { waitForReplicaAck } from '../../store/client/replication.ts'

@@ -1,6 +1,6 @@
+import { runToEnd } from '../../base/steps.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { ResultCache } from '../../network/state/result-cache.ts'
-import { runToEnd } from '../../steps.ts'
 import { tables } from '../../tables/index.ts'
 import { toFinding, toLimitProblem, toUnknownOutcome } from './row-tests.ts'
 import {

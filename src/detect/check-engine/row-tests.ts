@@ -1,7 +1,7 @@
+import { formatShortList, selectListed } from '../../base/text/format/short-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
-import { formatShortList, selectListed } from '../../text/format/short-list.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
 /** The item is not counted, because a polled device does not provide what the test needs. */

@@ -1,5 +1,6 @@
 /** Recognizes the addresses that several nodes may have by design. */
 
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -10,7 +11,6 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { isStandbyVrrpLink, vrrpTable } from '../../tables/routing/vrrp.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import { isCabledPort } from './link-pairs.ts'
 
 export const SHARED_ADDRESS_TABLES = [vrrpTable, forwardingTable, bgpTable, bgpDetailsTable, ospfTable]

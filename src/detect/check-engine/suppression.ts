@@ -1,7 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { compileHostMatcher, type LabelLookup } from '../../base/text/net/node-selector.ts'
+import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { type CheckSuppression, compileFailureMatcher } from '../../settings/suppressions/schema.ts'
-import { compileHostMatcher, type LabelLookup } from '../../text/net/node-selector.ts'
-import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
 import { toLegacyReason } from './legacy-reasons.ts'
 

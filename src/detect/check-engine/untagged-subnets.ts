@@ -1,3 +1,10 @@
+import {
+  containsSubnet,
+  type IpPrefix,
+  isLinkLocal,
+  parsePrefix,
+  toNetworkAddress,
+} from '../../base/text/net/ip.ts'
 import { isHostPrefix, SortedPrefixes } from '../../network/expectations/intent/prefix-samples.ts'
 import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
@@ -7,13 +14,6 @@ import { createRowIndex } from '../../network/state/row-index.ts'
 import type { FieldValue, Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import {
-  containsSubnet,
-  type IpPrefix,
-  isLinkLocal,
-  parsePrefix,
-  toNetworkAddress,
-} from '../../text/net/ip.ts'
 
 const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
 

@@ -1,3 +1,6 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
+import { subtractList } from '../../base/text/parse/subtract-list.ts'
 import { dynamicBgpAdjacencies } from '../../network/expectations/routing-ports.ts'
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import { indexByHost } from '../../network/state/host-index.ts'
@@ -15,9 +18,6 @@ import {
   bgpRangesTable,
   bgpTable as table,
 } from '../../tables/routing/bgp.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import { subtractList } from '../../text/parse/subtract-list.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
 import {
   createRowTest,

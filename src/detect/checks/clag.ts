@@ -1,3 +1,6 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { expandVlanRanges, isRangeCovered } from '../../base/text/parse/number-ranges.ts'
+import { subtractList } from '../../base/text/parse/subtract-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
@@ -10,9 +13,6 @@ import { linkTable } from '../../tables/link/link.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { expandVlanRanges, isRangeCovered } from '../../text/parse/number-ranges.ts'
-import { subtractList } from '../../text/parse/subtract-list.ts'
 import {
   createRowTest,
   createUniquenessTest,

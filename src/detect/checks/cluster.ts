@@ -2,6 +2,9 @@ import { type QueryWarning, queryWarnings } from '../../base/messages/query-warn
 import { isRedisUnresponsive, serverStatuses } from '../../base/messages/server-status.ts'
 import type { ClusterView } from '../../base/protocol/local-api.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -9,9 +12,6 @@ import {
 import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type ReportedProblem, toFinding } from '../check-engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../check-engine/types.ts'
 import { ALERTS_DUTY, describeHandover, isUnreachable } from '../definitions/alerts/duties.ts'

@@ -1,4 +1,5 @@
 import { isRecent } from '../../base/protocol/recency.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
@@ -7,7 +8,6 @@ import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { createIndexedRowTest } from '../check-engine/row-tests.ts'
 import type { CheckTest } from '../check-engine/types.ts'
 

@@ -1,10 +1,10 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { subtractList } from '../../base/text/parse/subtract-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { subtractList } from '../../text/parse/subtract-list.ts'
 
 /** RFC 8365 marks an auto-derived route target for VXLAN with this bit. */
 const RFC8365_VXLAN_BIT = 0x1000_0000

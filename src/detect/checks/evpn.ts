@@ -1,3 +1,4 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
@@ -6,7 +7,6 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable as table } from '../../tables/routing/evpn.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import {
   createIndexedRowTest,
   createRowTest,

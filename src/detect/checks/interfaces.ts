@@ -1,4 +1,6 @@
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { isLinkLocal } from '../../base/text/net/ip.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
@@ -8,8 +10,6 @@ import { carrierTable } from '../../tables/link/carrier.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../tables/link/port.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import {
   compareLinkEndField,
   createLinkPairTest,

@@ -1,6 +1,7 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
 import { isRecent } from '../../base/protocol/recency.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { isFromOtherProtocol } from '../../network/state/polled-nodes.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
@@ -8,7 +9,6 @@ import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { isOutdatedNeighbor, toInterfaceSubject, toLinkSubject } from '../check-engine/link-pairs.ts'
 import { evaluateRows, NOT_PROVIDED, toPendingProblem } from '../check-engine/row-tests.ts'
 import type { CheckTest } from '../check-engine/types.ts'

@@ -1,3 +1,4 @@
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
@@ -7,7 +8,6 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import { toInterfaceSubject } from '../check-engine/link-pairs.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 

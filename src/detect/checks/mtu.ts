@@ -1,3 +1,4 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
@@ -5,7 +6,6 @@ import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import {
   compareLinkEndField,
   createLinkPairTest,

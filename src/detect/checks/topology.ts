@@ -1,4 +1,12 @@
 import { queryWarnings } from '../../base/messages/query-warnings.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
+import {
+  isSamePortName,
+  mayBeSameHost,
+  parseMacAddress,
+  splitPortName,
+  stripDomain,
+} from '../../base/text/net/neighbor-identity.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
@@ -6,14 +14,6 @@ import { type ExpectedCable, readCableOptions } from '../../settings/blueprint/s
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
-import {
-  isSamePortName,
-  mayBeSameHost,
-  parseMacAddress,
-  splitPortName,
-  stripDomain,
-} from '../../text/net/neighbor-identity.ts'
 import { LINK_FAILURE_COLUMNS, LINK_SUMMARY_COUNTERS } from '../check-engine/link-pairs.ts'
 import {
   evaluateItems,

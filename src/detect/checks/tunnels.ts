@@ -1,3 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { createTracedTunnels } from '../../network/evaluate/trace-steps.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import type { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
@@ -18,9 +21,6 @@ import {
   wireguardTable,
 } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import {
   createIndexedRowTest,
   evaluateRows,

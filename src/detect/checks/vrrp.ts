@@ -1,4 +1,7 @@
 import { isRecent } from '../../base/protocol/recency.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
@@ -6,9 +9,6 @@ import { servicesTable } from '../../tables/host/services.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable as table, VRRP_FAULTS } from '../../tables/routing/vrrp.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
 import {
   createIndexedRowTest,

@@ -1,8 +1,8 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { aggregateRows } from '../check-engine/row-tests.ts'
 import { createVtepFaultLookup } from './evpn-vtep-faults.ts'
 

@@ -1,3 +1,5 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
@@ -7,8 +9,6 @@ import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import {
   aggregateRows,
   createIndexedRowTest,

@@ -1,3 +1,4 @@
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { type Baseline, type Expectation, NO_SOURCES } from '../../network/expectations/baseline.ts'
 import {
   type BaselineSource,
@@ -18,7 +19,6 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { MIN_EPHEMERAL_PORT, socketTable } from '../../tables/host/socket.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 import { evaluateLearnedFlows, isOutOfSight, listClients } from './learned-flows.ts'
 
 type LearnedFlow = readonly [FlowKey, Expectation]

@@ -1,5 +1,6 @@
 /** Lets the probes of a rule overrule the model. */
 
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { isSizeDrop } from '../../network/expectations/intent/reach-evaluator.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
@@ -13,7 +14,6 @@ import { isListening } from '../../network/expectations/socket-usage.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { FLOW_PROBE_STATES, type FlowProbeState, flowProbeTable } from '../../tables/l3/probe.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 
 /** An agent misses a listener after two samples, long after a probe does. */
 const LISTENER_LAG_MS = 45_000

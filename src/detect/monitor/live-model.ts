@@ -1,8 +1,8 @@
 import { type ChangeLogEntry, getEntryTime, parseBatchPayload } from '../../base/protocol/batch.ts'
+import { copyText } from '../../base/text/text-cache.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'
-import { copyText } from '../../text/text-cache.ts'
 import type { ChangeFeed } from './change-feed.ts'
 
 /** Names the input that consists of a table's selected rows. The table's own name stands for all its rows. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { truncatePrintable } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { listOwnFaults } from '../alerts/alert-row.ts'
 import { measureExtent } from '../alerts/impact.ts'
 import type { NetworkGraph } from '../alerts/network-graph.ts'

@@ -1,3 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId } from '../../network/expectations/baseline.ts'
 import type { LagDetector } from '../../network/forwarding/lag-detector.ts'
@@ -12,9 +15,6 @@ import { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { FindingPart, HostTestOutcome, TestFinding } from '../check-engine/types.ts'
 import {
   formatScope,

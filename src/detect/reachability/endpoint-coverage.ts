@@ -1,3 +1,5 @@
+import { isPrivate } from '../../base/text/net/ip.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { PortRef } from '../../network/cabling/ports.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
@@ -11,8 +13,6 @@ import {
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { isPrivate } from '../../text/net/ip.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import { evaluatePairs, LIMIT_REASONS } from './forwarding-paths.ts'
 import { toEndpointKey } from './gateways.ts'
 

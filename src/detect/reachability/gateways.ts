@@ -1,3 +1,5 @@
+import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -10,8 +12,6 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import type { PairContext } from './pair-context.ts'
 
 /** A host endpoint whose subnet is served by the monitored network. */

@@ -1,8 +1,8 @@
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { type Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import { type HiddenPrefix, listNewlyHidden } from '../../network/expectations/hidden-prefixes.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { TestFinding } from '../check-engine/types.ts'
 import { toUnverifiedPart } from './unverified-paths.ts'
 

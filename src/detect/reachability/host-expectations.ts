@@ -3,13 +3,13 @@
  * Subnets of one VRF may not be meant to meet, so they are followed, but are no peers.
  */
 
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { Endpoints, FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { SourceList } from '../../network/graph/source-list.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import { type AttachedHost, standsForNode, toEndpointKey } from './gateways.ts'
 import type { PairContext } from './pair-context.ts'
 import type { PairEnd, PairTarget, Requirement } from './pair-groups.ts'

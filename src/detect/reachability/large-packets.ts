@@ -1,3 +1,4 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatPort, type PortRef } from '../../network/cabling/ports.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
 import { Deadline } from '../../network/evaluate/deadline.ts'
@@ -21,7 +22,6 @@ import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../../net
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { EdgeMemory } from '../../network/state/edge-memory.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { WHOLE_NETWORK } from '../check-engine/evaluate.ts'
 import { toFinding, toUnknownOutcome } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'

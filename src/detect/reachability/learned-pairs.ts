@@ -3,6 +3,7 @@
  * those of a host and a loopback. Each counts once its round trip has worked.
  */
 
+import { isLinkLocal, isPrivate } from '../../base/text/net/ip.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import type { EndedSources } from '../../network/evaluate/gap-crossing.ts'
 import { findUnreadRouter, findUnreadRules } from '../../network/evaluate/trace-steps.ts'
@@ -14,7 +15,6 @@ import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
 import { AT_DESTINATION } from '../../network/graph/subnet-flow.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PairMemory } from './failed-pairs.ts'
 import { isIdleStop } from './idle-hosts.ts'
 import type { PairContext } from './pair-context.ts'

@@ -5,13 +5,14 @@
  * endpoints. A discard route for that subnet fails the check. It costs no user a packet, as long as their
  * loopbacks and the hosts behind them are reached.
  */
+
+import { isPointToPointSubnet } from '../../base/text/net/ip.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { toRouterKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.ts'
 import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { isPointToPointSubnet } from '../../text/net/ip.ts'
 import { type FailedFlow, listDestinations } from './failed-pairs.ts'
 
 const listLinkAddresses = memoizeByIdentity((snapshot: NetworkState): ReadonlySet<string> => {

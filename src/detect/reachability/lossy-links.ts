@@ -1,4 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import type { CableBalance } from '../../network/loss/cable-balances.ts'
 import { listLossyCables, listRetransmissions, MeasurementMapper } from '../../network/loss/measurements.ts'
@@ -12,8 +14,6 @@ import {
 import type { Place } from '../../network/loss/places.ts'
 import { getProbeSymptom, NEW_ADDRESS_GRACE_MS } from '../../network/loss/probe-pairs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import { findSuspects, selectLossRows, summarizePaths } from './loss-findings.ts'
 

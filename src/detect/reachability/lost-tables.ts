@@ -1,10 +1,10 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { type Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import { listLostTables } from '../../network/expectations/table-sizes.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { TestFinding } from '../check-engine/types.ts'
 import { listDistinct } from './stop-diagnosis.ts'
 

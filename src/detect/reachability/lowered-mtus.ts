@@ -1,7 +1,7 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { type Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import { listLoweredMtus, type MtuKey } from '../../network/expectations/edge-mtus.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { TestFinding } from '../check-engine/types.ts'
 import { listDistinct } from './stop-diagnosis.ts'
 import { toUnverifiedPart } from './unverified-paths.ts'

@@ -3,6 +3,7 @@
  * own. Like a new discard route, such a rule is a loss until it is removed or accepted.
  */
 
+import { containsSubnet, type IpPrefix, isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Expectation } from '../../network/expectations/baseline.ts'
 import { type DestinationKey, toDiscardKey } from '../../network/expectations/baseline-keys.ts'
 import { hasRuleFeed, listRuleDiscards, RULES_TABLE } from '../../network/expectations/discarding-rules.ts'
@@ -10,7 +11,6 @@ import { findOutsidePrefix } from '../../network/expectations/outside-prefixes.t
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
-import { containsSubnet, type IpPrefix, isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { CulpritTally } from './culprits.ts'
 import type { FailedFlow } from './failed-pairs.ts'
 import type { PairContext } from './pair-context.ts'

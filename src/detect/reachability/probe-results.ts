@@ -1,3 +1,4 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import type { PathMeasurement } from '../../network/loss/measurements.ts'
 import { findPacketLosses, mayConfirmLoss, type PacketLoss } from '../../network/loss/packet-losses.ts'
 import type { Place } from '../../network/loss/places.ts'
@@ -10,7 +11,6 @@ import {
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'

@@ -1,3 +1,4 @@
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -10,7 +11,6 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 
 /** A queue that passes nothing ends the paths of the model, which reports it. */

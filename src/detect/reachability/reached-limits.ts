@@ -1,3 +1,4 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import {
   connectionLimitTable,
@@ -5,7 +6,6 @@ import {
   type KernelTableName,
   kernelLimitTable,
 } from '../../tables/l3/limit.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import { toFinding } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'

@@ -1,9 +1,9 @@
+import { isLinkLocal, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Sender } from '../../network/evaluate/expectation.ts'
 import type { AgentlessEndpoint } from '../../network/expectations/agentless-endpoints.ts'
 import { findOutsidePrefix } from '../../network/expectations/outside-prefixes.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
-import { isLinkLocal, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 
 /** Lists the addresses between which a filter by length must pass TCP transfers. */
 export function listTransferEnds(paths: NetworkPaths, agentless: readonly AgentlessEndpoint[]): Sender[] {

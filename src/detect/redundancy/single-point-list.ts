@@ -1,11 +1,11 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { CablingIslands, OUTSIDE } from '../../network/analysis/cabling-islands.ts'
 import { createFailure } from '../../network/analysis/failure.ts'
 import { formatPort, PortMap } from '../../network/analysis/port-map.ts'
 import { findRedundancy, type Redundancy } from '../../network/analysis/redundancy.ts'
 import type { SinglePoint } from '../../network/analysis/single-points.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckListing } from '../check-engine/types.ts'
 import { type DependentPairs, PairCounter } from './dependents.ts'
 

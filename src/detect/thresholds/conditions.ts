@@ -1,9 +1,9 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import type { LabeledNode } from '../../base/text/net/node-selector.ts'
 import { findThresholdEvent, formatQuantity, type ThresholdEvent } from '../../settings/thresholds/events.ts'
 import type { Measurement } from '../../settings/thresholds/measurements.ts'
 import type { ThresholdRule } from '../../settings/thresholds/schema.ts'
 import { compileScope, rankSpecificity, type ScopeMatcher } from '../../settings/thresholds/scope.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import type { LabeledNode } from '../../text/net/node-selector.ts'
 import type { AlertCondition } from '../definitions/alerts/condition.ts'
 
 /** An active rule, prepared for evaluation. */

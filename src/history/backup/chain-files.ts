@@ -2,8 +2,8 @@
 import { chmodSync, closeSync, createReadStream, openSync, rmSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Readable } from 'node:stream'
-import { ENCRYPTED_SUFFIX, encryptToFile } from '../../platform/age.ts'
-import { commitTempFile, replaceFile } from '../../platform/files.ts'
+import { ENCRYPTED_SUFFIX, encryptToFile } from '../../base/platform/age.ts'
+import { commitTempFile, replaceFile } from '../../base/platform/files.ts'
 import {
   type HistoryBackup,
   type HistoryBackupChain,

@@ -1,9 +1,10 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
-import { listDirectory, syncDirectory } from '../../platform/files.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
-import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
+import { ENCRYPTED_SUFFIX } from '../../base/platform/age.ts'
+import { listDirectory, syncDirectory } from '../../base/platform/files.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import { FORMAT_VERSIONS, NewerFormatError } from '../../base/platform/storage-format.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
 import {
   formatBackupChainName,
   type HistoryBackup,
@@ -15,7 +16,6 @@ import {
   readCompleteBackup,
   sumFileSizes,
 } from '../../store/history-backup-layout.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
 import { readUsedBytes } from '../maintenance/size-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
 import { commitManifest, DraftFile, formatNextRun, removeChain } from './chain-files.ts'

@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto'
 import { createReadStream, rmSync, statSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
-import { listDirectory, openUntrustedFile, syncDirectory } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { ENCRYPTED_SUFFIX } from '../../base/platform/age.ts'
+import { listDirectory, openUntrustedFile, syncDirectory } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
 import {
   type HistoryBackup,
   type HistoryBackupChain,
@@ -16,7 +17,6 @@ import {
   readCompleteBackup,
   sumFileSizes,
 } from '../../store/history-backup-layout.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
 import { commitManifest, formatNextRun, publishEncrypted, removeChain } from './chain-files.ts'
 import type { HistoryBackupOptions } from './create.ts'
 

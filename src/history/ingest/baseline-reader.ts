@@ -1,3 +1,4 @@
+import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
@@ -7,7 +8,6 @@ import {
 } from '../../base/protocol/batch.ts'
 import { BASELINE_SERIES } from '../../detect/definitions/baseline.ts'
 import { OBSERVED_TABLES } from '../../detect/definitions/events/system-events.ts'
-import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'

@@ -1,3 +1,5 @@
+import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
@@ -5,8 +7,7 @@ import {
   type RawStreamEntry,
 } from '../../base/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
-import type { Logger } from '../../platform/log.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import type { HistoryGap } from '../../query/definitions/store-reader.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
@@ -15,7 +16,6 @@ import type { CheckedLogPage } from '../../store/read/log-reader.ts'
 import { ChangeLog, LogReader } from '../../store/read/log-reader.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
-import { formatAge } from '../../text/format/duration.ts'
 import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { placeEntry, toLoggedEntry } from '../storage/entry-position.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'

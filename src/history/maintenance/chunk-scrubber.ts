@@ -1,5 +1,5 @@
-import type { Logger } from '../../platform/log.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { CorruptChunkError, isChunkIntact } from '../storage/chunk.ts'
 import { MAX_CORRUPT_RANGES, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { CorruptFileError, type HistoryDb } from '../storage/history-db.ts'

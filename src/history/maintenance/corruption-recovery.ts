@@ -1,5 +1,5 @@
 import { renameSync, rmSync } from 'node:fs'
-import { errorMessage, type Logger } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { ClusterMismatchError, CorruptFileError, HistoryDb } from '../storage/history-db.ts'
 
 /** SQLITE_CORRUPT, SQLITE_NOTADB and SQLITE_CANTOPEN. */

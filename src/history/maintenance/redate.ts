@@ -1,4 +1,4 @@
-import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
+import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
 import { decodeChunk, encodeChunk } from '../storage/chunk.ts'
 import { OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { getNextPosition, LOG_ID_PREFIX } from '../storage/entry-position.ts'

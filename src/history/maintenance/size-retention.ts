@@ -1,6 +1,6 @@
 import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Logger } from '../../platform/log.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import { BYTES_PER_GB, resolveLimits } from '../../settings/limits/schema.ts'
 import { CLUSTER_STATUS_PSEUDO_HOST, PLACEHOLDER_AGENT_STATUS } from '../ingest/agent-status-recorder.ts'
 import type { HistoryDb } from '../storage/history-db.ts'

@@ -1,5 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { BASELINE_SERIES, type BaselineRows } from '../../detect/definitions/baseline.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type {
@@ -18,7 +19,6 @@ import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
 import { toRowPages } from '../../store/read/row-pages.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   CLUSTER_STATUS_PSEUDO_HOST,
   type RecordedAgentStatus,

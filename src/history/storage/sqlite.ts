@@ -1,5 +1,5 @@
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
-import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../../base/platform/storage-format.ts'
 
 /** The WAL is truncated to this size after a checkpoint. */
 const WAL_SIZE_LIMIT_BYTES = 64 * 2 ** 20

@@ -1,10 +1,10 @@
+import { callRoute } from '../../base/http/client/call-route.ts'
+import { fetchPeerAddresses } from '../../base/http/client/peer-addresses.ts'
 import {
   type HistoryPeerRequest,
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
 } from '../../cluster/definitions/peer.ts'
-import { callRoute } from '../../http/client/call-route.ts'
-import { fetchPeerAddresses } from '../../http/client/peer-addresses.ts'
 import { relayHistoryRoute } from '../../query/definitions/relay-routes.ts'
 import type { HistoryPeers } from './backfill.ts'
 

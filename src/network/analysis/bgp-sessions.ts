@@ -1,6 +1,6 @@
+import { isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { bgpDetailsTable, bgpPrefixesTable, bgpTable } from '../../tables/routing/bgp.ts'
-import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'

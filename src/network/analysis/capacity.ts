@@ -1,4 +1,4 @@
-import { formatPortSpeed, formatSiUnits } from '../../text/format/units.ts'
+import { formatPortSpeed, formatSiUnits } from '../../base/text/format/units.ts'
 import type { TrafficShift } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
 import { formatPort, type Port } from './port-map.ts'

@@ -1,7 +1,7 @@
 /** Sums up the pairs that a failure loses, by their reason. */
-import type { Steps } from '../../steps.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { isPrivate } from '../../text/net/ip.ts'
+import type { Steps } from '../../base/steps.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { isPrivate } from '../../base/text/net/ip.ts'
 import type { Sender } from '../evaluate/expectation.ts'
 import { MAX_PORT_SAMPLES, PacketSampler } from '../expectations/intent/rule-packets.ts'
 import { getOwnName } from '../expectations/intent/rule-pairs.ts'

@@ -1,5 +1,5 @@
 /** Decides what a failure means for each pair whose round trip works now. */
-import type { Steps } from '../../steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import { OUTSIDE } from './cabling-islands.ts'
 import { FATE } from './failed-graph.ts'

@@ -1,10 +1,10 @@
 /** What a node does with the packets on its ports. */
 
+import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
-import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'

@@ -4,7 +4,7 @@
  * Example: 10.1.1.0/24 reaches 10.1.2.7 over spine01 and spine02. Without the cable from spine01 to leaf02,
  * one path of each request is lost and the other arrives. That is one change for all 30 sources.
  */
-import type { Steps } from '../../steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { PathExpectation, PathVerdict, RoundTrip, Target } from '../evaluate/expectation.ts'
 import { evaluateInSteps } from '../evaluate/round-trip.ts'
 import { partition, SourceSet } from '../graph/source-set.ts'

@@ -1,5 +1,5 @@
+import { isPointToPointSubnet } from '../../base/text/net/ip.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { isPointToPointSubnet } from '../../text/net/ip.ts'
 import { indexByHost } from '../state/host-index.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { describeNode } from './data-ports.ts'

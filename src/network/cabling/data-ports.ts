@@ -1,10 +1,10 @@
+import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
-import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 
 export const WIRING_TABLES = [linkTable, lldpTable, addressTable, ...ROUTING_PROTOCOL_TABLES]

@@ -1,4 +1,4 @@
-import { isPrivate } from '../../text/net/ip.ts'
+import { isPrivate } from '../../base/text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import {

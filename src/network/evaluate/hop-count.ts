@@ -5,7 +5,7 @@
  * take one, so leaf02 drops them. They do get to 10.0.0.21 on the spine.
  */
 
-import { isPrivate } from '../../text/net/ip.ts'
+import { isPrivate } from '../../base/text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { findExitRoute } from '../forwarding/gaps.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'

@@ -5,7 +5,7 @@
  * one class, with one list of verdicts for all sources. 10.1.2.7 is a class of its own.
  */
 
-import { runToEnd, type Steps } from '../../steps.ts'
+import { runToEnd, type Steps } from '../../base/steps.ts'
 import { isHandedOver } from '../forwarding/gaps.ts'
 import { hasDefaultTtl } from '../forwarding/ttl.ts'
 import type { FlowEnd, FlowStop } from '../graph/elements.ts'

@@ -5,8 +5,9 @@
  * 1420. Their TCP works if a router clamps the MSS, or if r1's ICMP error "fragmentation needed" gets to the
  * sender. With neither, pings and handshakes pass, and each transfer stalls.
  */
+
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'

@@ -7,7 +7,7 @@
  * reply is dropped on spine01 for all sources in 10.1.1.0/24.
  */
 
-import { runToEnd, type Steps } from '../../steps.ts'
+import { runToEnd, type Steps } from '../../base/steps.ts'
 import { identifyStop } from '../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../graph/elements.ts'
 import { getEndpointName } from '../graph/endpoints.ts'

@@ -1,5 +1,5 @@
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 import { listExitsTo } from '../forwarding/gaps.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'

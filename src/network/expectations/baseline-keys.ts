@@ -3,7 +3,7 @@
  * maps and members of sets. `name` and `text` are for storage, digests and display: logic reads the fields.
  */
 
-import { parsePrefix } from '../../text/net/ip.ts'
+import { parsePrefix } from '../../base/text/net/ip.ts'
 
 type DestinationFields =
   /** A loopback or VTEP address. A source is a node's main loopback, or its VTEP. */

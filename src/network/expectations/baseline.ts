@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import {
   BASELINE_REVISION_KEY,
   type BaselineEdit,
   type BaselineRows,
 } from '../../detect/definitions/baseline.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'
 import { type Attachment, EdgeMemory } from '../state/edge-memory.ts'

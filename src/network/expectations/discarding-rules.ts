@@ -1,5 +1,3 @@
-import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
-import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import {
   formatIp,
   isLinkLocal,
@@ -7,7 +5,9 @@ import {
   isRoutable,
   parsePrefix,
   toNetworkAddress,
-} from '../../text/net/ip.ts'
+} from '../../base/text/net/ip.ts'
+import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { readRuleset } from '../forwarding/node-filter.ts'
 import { DISCARD_TYPES, parseRules } from '../forwarding/policy-rules.ts'
 import { memoizeByHost } from '../state/host-memo.ts'

@@ -4,7 +4,7 @@
  * Example: leaf01 swp1 has had an MTU of 1500 toward 10.1.1.7, and is set to 1300. Unless 10.1.1.7 has
  * changed too, its large frames are lost there, and no ICMP error tells it.
  */
-import { parsePrefix } from '../../text/net/ip.ts'
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { HostEndpoint } from '../graph/endpoints.ts'

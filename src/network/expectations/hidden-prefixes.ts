@@ -5,9 +5,9 @@
  * packets for 198.51.100.1 now stay on that bridge. Whether a client needs that address is not known.
  */
 
+import { isPrivate } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { isPrivate } from '../../text/net/ip.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { isGuestBridge } from '../forwarding/subnet-clash.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'

@@ -1,6 +1,6 @@
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { type Endpoints, findEndpoints, listInterfaceSubnets } from '../graph/endpoints.ts'

@@ -1,4 +1,4 @@
-import { containsSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, isPrivate, parsePrefix } from '../../base/text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { AgentlessEndpoint } from './agentless-endpoints.ts'
 import { getExampleAddress } from './route-paths.ts'

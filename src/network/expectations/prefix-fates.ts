@@ -1,5 +1,5 @@
+import { formatIp, isInSubnet } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { formatIp, isInSubnet } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { isHandedOver, listReentries } from '../forwarding/gaps.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'

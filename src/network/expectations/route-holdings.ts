@@ -1,4 +1,4 @@
-import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, isLinkLocal, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { DISCARD_TYPES } from '../forwarding/policy-rules.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'

@@ -1,7 +1,7 @@
+import { containsSubnet, formatIp } from '../../base/text/net/ip.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
-import { containsSubnet, formatIp } from '../../text/net/ip.ts'
 import { formatPort } from '../cabling/ports.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'

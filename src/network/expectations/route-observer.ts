@@ -1,5 +1,5 @@
-import { compareStrings } from '../../text/format/natural-sort.ts'
-import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
+import { compareStrings } from '../../base/text/format/natural-sort.ts'
+import { isInSubnet, isLinkLocal } from '../../base/text/net/ip.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'

@@ -1,3 +1,4 @@
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -5,7 +6,6 @@ import { bgpRangesTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { isisTable, isOpenFabric, listIsisAdjacencies } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
-import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { NetworkState } from '../state/network-state.ts'
 
 interface RoutingNeighbor {

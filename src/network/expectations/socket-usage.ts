@@ -1,8 +1,8 @@
 /** What the agents' summaries of their sockets say. */
 
+import { formatIp, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { MAX_SOCKET_ROWS, socketTable } from '../../tables/host/socket.ts'
-import { formatIp, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
-import { memoizeText } from '../../text/text-cache.ts'
+import { parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
+import { memoizeText } from '../../base/text/text-cache.ts'
 import { type Mark, NO_MARK } from './marks.ts'
 import {
   type Condition,

@@ -1,4 +1,4 @@
-import { formatIp, isRoutable } from '../../text/net/ip.ts'
+import { formatIp, isRoutable } from '../../base/text/net/ip.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { evaluateChain } from './chain-evaluator.ts'
 import { UNKNOWN_MARK } from './marks.ts'

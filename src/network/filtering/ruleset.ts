@@ -1,5 +1,5 @@
+import { memoizeText } from '../../base/text/text-cache.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
-import { memoizeText } from '../../text/text-cache.ts'
 import { parseAddresses } from './fields.ts'
 import { parseIptablesRule } from './iptables-parser.ts'
 import { type MssClamp, parseClamp } from './mss-clamps.ts'

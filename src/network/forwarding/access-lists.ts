@@ -1,7 +1,7 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import type { TraceHop } from './path.ts'

@@ -1,5 +1,5 @@
+import { formatIp, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
-import { formatIp, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath } from './l2-forwarding.ts'

@@ -1,8 +1,8 @@
 /** Starts the trace of a packet whose sender has no agent. */
 
+import { isInSubnet, isPrivate, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { filterGatewayResolution } from './address-resolution.ts'
 import type { IngressPoint } from './agentless-source.ts'

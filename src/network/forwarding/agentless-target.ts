@@ -1,7 +1,7 @@
+import { isLinkLocal, isPrivate } from '../../base/text/net/ip.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { formatPort } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'

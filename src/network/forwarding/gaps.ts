@@ -1,8 +1,8 @@
 /** Where a packet comes back after a router without an agent. The trace and the graph share these rules. */
 
+import { isLinkLocal, isPrivate } from '../../base/text/net/ip.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import { isGateway } from './agentless-source.ts'

@@ -1,14 +1,14 @@
-import { addressTable } from '../../tables/l3/address.ts'
-import { routeTable } from '../../tables/l3/route.ts'
-import { linkTable } from '../../tables/link/link.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
 import {
   containsSubnet,
   type IpPrefix,
   isLinkLocal,
   parsePrefix,
   toNetworkAddress,
-} from '../../text/net/ip.ts'
+} from '../../base/text/net/ip.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { routeTable } from '../../tables/l3/route.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import type { Cabling } from '../cabling/cabling.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'

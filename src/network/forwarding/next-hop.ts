@@ -1,7 +1,7 @@
+import { isInSubnet, isLinkLocal, toLinkLocal } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { isInSubnet, isLinkLocal, toLinkLocal } from '../../text/net/ip.ts'
 import { formatPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { filterResolution } from './address-resolution.ts'
 import { BRIDGE_TYPES, type EndedPath, isLeaving } from './bridge-ports.ts'

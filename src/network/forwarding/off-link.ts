@@ -1,7 +1,7 @@
 /** What becomes of a packet whose route has no gateway, although its destination is not on the link. */
 
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'

@@ -1,5 +1,5 @@
+import { containsSubnet, type IpPrefix, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import type { Mark } from '../filtering/marks.ts'
 import { getIpVersion, getTransport, type Packet, type RoutingPoint } from './packet.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type ResolvedRoute, type RoutingTables } from './route-lookup.ts'

@@ -1,7 +1,7 @@
 /** Completes the routes of a polled device, which may lack local routes and outgoing interfaces. */
 
+import { isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
-import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { isInternalAddress } from '../state/internal-addresses.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'

@@ -1,5 +1,5 @@
+import { isInSubnet } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { isInSubnet } from '../../text/net/ip.ts'
 import type { Attachment } from '../state/edge-memory.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { type UntraceableReason, untraceableReasons } from './path-outcomes.ts'

@@ -1,5 +1,5 @@
+import { containsSubnet } from '../../base/text/net/ip.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
-import { containsSubnet } from '../../text/net/ip.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from './route-registry.ts'
 
 /** The agent reports the tables `local` and `main` as the default VRF. Rules tell them apart. */

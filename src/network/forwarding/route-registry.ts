@@ -1,7 +1,7 @@
+import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop } from '../../tables/l3/route.ts'
-import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 
 /** What a route does with a packet. Routes that do the same share one object. */

@@ -1,6 +1,6 @@
+import { isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
-import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
 import type { NetworkTables } from './network-tables.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'

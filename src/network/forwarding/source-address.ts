@@ -1,6 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { NetworkTables } from './network-tables.ts'
 import type { RoutingPoint } from './packet.ts'
 

@@ -1,4 +1,4 @@
-import { isManagementPort } from '../../text/net/management-port.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { appendHop, type PartialPath } from './path.ts'

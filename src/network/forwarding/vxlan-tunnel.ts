@@ -1,7 +1,7 @@
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { VniMapping } from './network-tables.ts'

@@ -1,4 +1,4 @@
-import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 
 /** Returns the number of sorted values that are at most `value`. */
 export function countUpTo(sorted: readonly bigint[], value: bigint): number {

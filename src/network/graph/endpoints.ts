@@ -1,4 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import {
+  formatIp,
+  type IpPrefix,
+  isInSubnet,
+  isLinkLocal,
+  parsePrefix,
+  toNetworkAddress,
+} from '../../base/text/net/ip.ts'
+import { memoizeText } from '../../base/text/text-cache.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -9,16 +19,6 @@ import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import {
-  formatIp,
-  type IpPrefix,
-  isInSubnet,
-  isLinkLocal,
-  parsePrefix,
-  toNetworkAddress,
-} from '../../text/net/ip.ts'
-import { memoizeText } from '../../text/text-cache.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'

@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../forwarding/policy-rules.ts'

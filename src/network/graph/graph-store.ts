@@ -1,4 +1,4 @@
-import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'

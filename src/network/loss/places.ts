@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 
 /** Where packets can be lost: in a node, or on a cable. */

@@ -1,7 +1,7 @@
 import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import type { DeviceState } from '../../poller/definitions/device-state.ts'
 import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
-import { formatAge } from '../../text/format/duration.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000
 

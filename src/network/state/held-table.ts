@@ -1,7 +1,7 @@
+import { copyText } from '../../base/text/text-cache.ts'
 import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
-import { copyText } from '../../text/text-cache.ts'
 import { type HostTable, loadHostTables, NO_PAGES, type RowLoadOptions } from './host-tables.ts'
 import { PatchedRows } from './patched-rows.ts'
 

@@ -1,12 +1,12 @@
-import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
-import { linkTable } from '../../tables/link/link.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
 import {
   type HostResolver,
   isSamePortName,
   parseMacAddress,
   splitPortName,
-} from '../../text/net/neighbor-identity.ts'
+} from '../../base/text/net/neighbor-identity.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { createRowIndex } from './row-index.ts'
 
 /** The part of a snapshot that identifies neighbors. */

@@ -1,6 +1,6 @@
+import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
+import { copyText, memoizeText } from '../../base/text/text-cache.ts'
 import { parseRouteKeyPrefix } from '../../tables/l3/route.ts'
-import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
-import { copyText, memoizeText } from '../../text/text-cache.ts'
 
 /**
  * Returns a predicate that selects the route keys covering any of the addresses. Results are cached, because

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
+import { copyText } from '../../base/text/text-cache.ts'
 import { parseRouteKey } from '../../tables/l3/route.ts'
-import { copyText } from '../../text/text-cache.ts'
 import type { RowOverflow } from './held-table.ts'
 
 /** A node with more outside prefixes in one VRF and IP version has an Internet table, or a part of one. */

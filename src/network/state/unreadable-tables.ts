@@ -1,6 +1,6 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
 import { findTable } from '../../tables/index.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 
 /** A table that a host's agent cannot collect. Times are in ms since the epoch, in server time. */

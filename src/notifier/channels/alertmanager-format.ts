@@ -1,4 +1,4 @@
-import { shortenAtClause } from '../../text/format/clauses.ts'
+import { shortenAtClause } from '../../base/text/format/clauses.ts'
 import { isNotice } from '../definitions/notifications.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
 import {

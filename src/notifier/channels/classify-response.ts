@@ -1,4 +1,4 @@
-import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
+import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
 
 /**
  * `retry` is a temporary failure. `bad-credentials` means that an operator must fix the key or URL.

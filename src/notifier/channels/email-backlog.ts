@@ -1,4 +1,4 @@
-import { toSettledTime } from '../../platform/clock.ts'
+import { toSettledTime } from '../../base/platform/clock.ts'
 import { AdaptiveBatcher, type DeliveryFailure, type DeliveryResult } from './adaptive-batcher.ts'
 import type { Backlog, Notification, SendResult, SettledNotification } from './types.ts'
 

@@ -1,4 +1,4 @@
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { type Event, type Notification, SEVERITIES } from './types.ts'
 
 /** Formats the event time in UTC, e.g. `2017-08-28T22:43:32Z`. */

@@ -1,5 +1,5 @@
-import type { ProxyEnvironment } from '../../http/client/proxy.ts'
-import type { Logger } from '../../platform/log.ts'
+import type { ProxyEnvironment } from '../../base/http/client/proxy.ts'
+import type { Logger } from '../../base/platform/log.ts'
 import type { Integration, IntegrationOfType } from '../../settings/notifier/channel-types.ts'
 import type { Channel } from './types.ts'
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { errorMessage, isProgrammingError } from '../../platform/log.ts'
+import { errorMessage, isProgrammingError } from '../../base/platform/log.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { formatLogFileLine } from './syslog-format.ts'
 import type { Channel, Notification, SendResult } from './types.ts'

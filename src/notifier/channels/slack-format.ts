@@ -1,4 +1,4 @@
-import { shortenAtClause } from '../../text/format/clauses.ts'
+import { shortenAtClause } from '../../base/text/format/clauses.ts'
 import {
   buildPage,
   formatPageBody,

@@ -1,4 +1,4 @@
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
 import type { Notification, Severity } from './types.ts'
 

@@ -1,7 +1,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
-import { isProgrammingError } from '../../platform/log.ts'
+import { isProgrammingError } from '../../base/platform/log.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { toSafeJson } from '../../text/format/json.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
 import type { AlertDetails } from '../definitions/notifications.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'

@@ -1,4 +1,4 @@
-import { YamlEditor } from '../../config/yaml/editing.ts'
+import { YamlEditor } from '../../base/config/yaml/editing.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -9,14 +9,14 @@ import {
   type ParsedYamlFile,
   parseYamlFile,
   toConfigIssues,
-} from '../../config/yaml-validation.ts'
-import type { LogLevel } from '../../platform/log.ts'
+} from '../../base/config/yaml-validation.ts'
+import type { LogLevel } from '../../base/platform/log.ts'
+import { parseIsoTime } from '../../base/text/parse/time.ts'
 import { normalizeChannelSpellings } from '../../settings/notifier/channel-spellings.ts'
 import type { Integration } from '../../settings/notifier/channel-types.ts'
 import { findRuleProblem } from '../../settings/notifier/rule-problems.ts'
 import type { NotifierConfigFile } from '../../settings/notifier/schema.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
-import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy } from '../channels/index.ts'
 import type { FilterRule } from '../definitions/notifications.ts'
 import { type Silence, toSilence } from '../definitions/silence.ts'

@@ -1,8 +1,8 @@
 /** Silences are stored with the notifier's settings, but the configuration file does not have them. */
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { MAX_CREATION_LEAD_MS } from '../../settings/framework/named-setting.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { Silence, SilenceEntry } from '../definitions/silence.ts'
 import { createRefusal } from './silence-requests.ts'
 

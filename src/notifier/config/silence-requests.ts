@@ -1,10 +1,9 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { requireValidSelector } from '../../settings/labels/selectors.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
-import { isLabelSelector, isNodePattern, type LabeledNode } from '../../text/net/node-selector.ts'
-import { convertGlobToRegex } from '../../text/parse/glob.ts'
-import { validateRegex } from '../../text/parse/regex.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
+import { isLabelSelector, isNodePattern, type LabeledNode } from '../../base/text/net/node-selector.ts'
+import { convertGlobToRegex } from '../../base/text/parse/glob.ts'
+import { validateRegex } from '../../base/text/parse/regex.ts'
 import {
   DURATION_EXAMPLES,
   formatIsoSeconds,
@@ -13,7 +12,8 @@ import {
   parseStartTime,
   readTime,
   shareZone,
-} from '../../text/parse/time.ts'
+} from '../../base/text/parse/time.ts'
+import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import type { FilterRule } from '../definitions/notifications.ts'
 import { selectRuleHosts } from '../definitions/rule-hosts.ts'
 import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../definitions/silence.ts'

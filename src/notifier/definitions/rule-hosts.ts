@@ -1,5 +1,5 @@
-import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
-import { isFullRegexMatch } from '../../text/parse/regex.ts'
+import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
+import { isFullRegexMatch } from '../../base/text/parse/regex.ts'
 import type { FilterRule } from './notifications.ts'
 
 /** Returns the nodes that the `hostname` of a valid rule matches; all of them if it has none. */

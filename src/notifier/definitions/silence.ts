@@ -1,5 +1,5 @@
-import { parseIsoTime } from '../../text/parse/time.ts'
-import { findZoneOffset } from '../../text/parse/timestamp.ts'
+import { parseIsoTime } from '../../base/text/parse/time.ts'
+import { findZoneOffset } from '../../base/text/parse/timestamp.ts'
 import type { FilterRule } from './notifications.ts'
 
 /** Holds back the notifications that match its rule. Times are in epoch milliseconds. */

@@ -1,5 +1,5 @@
+import { describeError, type Logger } from '../../base/platform/log.ts'
 import { MAX_RECORDS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
-import { describeError, type Logger } from '../../platform/log.ts'
 import type { DeliveryRecord } from '../definitions/notifications.ts'
 import { NotifierStateFile } from '../state-file.ts'
 

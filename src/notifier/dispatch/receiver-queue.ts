@@ -1,7 +1,7 @@
+import { describeUnexpectedError, isProgrammingError, type Logger } from '../../base/platform/log.ts'
 import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { isRecent } from '../../base/protocol/recency.ts'
 import { toFiringEvent } from '../../detect/definitions/alerts/alert-event.ts'
-import { describeUnexpectedError, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import { LogReader } from '../../store/read/log-reader.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'

@@ -1,5 +1,5 @@
+import { isFullRegexMatch } from '../../base/text/parse/regex.ts'
 import { isCoveredByAlerts } from '../../detect/definitions/alerts/alert-event.ts'
-import { isFullRegexMatch } from '../../text/parse/regex.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'

@@ -1,4 +1,4 @@
-import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
+import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { hasSilenceEnded } from '../definitions/silence.ts'
 

@@ -1,6 +1,6 @@
+import { shortenAtClause } from '../../base/text/format/clauses.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import type { AlertHeadline } from '../../detect/definitions/alerts/headline.ts'
-import { shortenAtClause } from '../../text/format/clauses.ts'
-import { formatAge } from '../../text/format/duration.ts'
 import { formatEventTime, toSingleLine } from '../channels/format.ts'
 import type { AlertDetails, Event, Severity } from '../definitions/notifications.ts'
 import { listRelated } from './related-conditions.ts'

@@ -1,5 +1,5 @@
-import { shortenAtClause } from '../../text/format/clauses.ts'
-import { formatNames } from '../../text/format/names.ts'
+import { shortenAtClause } from '../../base/text/format/clauses.ts'
+import { formatNames } from '../../base/text/format/names.ts'
 
 const MAX_LINES = 5
 const MAX_NAMED_OBJECTS = 2

@@ -1,5 +1,5 @@
-import { requireServiceSecrets } from '../../config/secrets.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { requireServiceSecrets } from '../../base/config/secrets.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { NOTIFIER_USER } from '../../store/client/constants.ts'
 import { LocalRedisConnection, type StoreHandle } from '../../store/client/local-connection.ts'
 import { logInToMember, readMemberDirectory } from './member-login.ts'

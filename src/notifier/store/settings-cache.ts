@@ -1,4 +1,4 @@
-import type { LabeledNode } from '../../text/net/node-selector.ts'
+import type { LabeledNode } from '../../base/text/net/node-selector.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { withSelectedHosts } from '../dispatch/rule-selectors.ts'
 import type { NotifierStore } from './notifier-store.ts'

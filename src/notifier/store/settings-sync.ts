@@ -1,12 +1,17 @@
 import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
-import { readUserTextIfExists } from '../../config/text-decoding.ts'
-import { ConfigError } from '../../config/yaml-validation.ts'
-import { readServiceAccount } from '../../platform/accounts.ts'
-import { readBytesIfExists, readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { isJsonObject } from '../../text/parse/json.ts'
+import { readUserTextIfExists } from '../../base/config/text-decoding.ts'
+import { ConfigError } from '../../base/config/yaml-validation.ts'
+import { readServiceAccount } from '../../base/platform/accounts.ts'
+import { readBytesIfExists, readFileIfExists, replaceFile } from '../../base/platform/files.ts'
+import {
+  describeUnexpectedError,
+  errorMessage,
+  isProgrammingError,
+  type Logger,
+} from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { isJsonObject } from '../../base/text/parse/json.ts'
 import { listReceivers } from '../channels/index.ts'
 import {
   type NotifierSections,

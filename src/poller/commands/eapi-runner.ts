@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 import type { PasswordLogin } from '../../settings/devices/credential.ts'
 import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'

@@ -1,5 +1,5 @@
+import { formatSiUnits } from '../../base/text/format/units.ts'
 import type { ShowCommand, Vendor } from '../../collect/vendors/vendor.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
 
 export interface TransportLimits {
   /** A device that is silent for this long when it should answer immediately is unreachable. */

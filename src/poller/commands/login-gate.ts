@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
+import { errorMessage } from '../../base/platform/log.ts'
 import {
   LoginAbortedError,
   LoginQueuedError,
   LoginRefusedError,
   LoginWithheldError,
 } from '../../collect/driver.ts'
-import { errorMessage } from '../../platform/log.ts'
 import {
   applyResult,
   countRefusals,

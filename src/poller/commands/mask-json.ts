@@ -1,4 +1,4 @@
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import { MASK } from '../../tables/host/config-secrets.ts'
 
 const SECRET_KEY_PATTERN =

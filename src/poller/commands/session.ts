@@ -1,7 +1,7 @@
+import { errorMessage } from '../../base/platform/log.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { DeviceSession, PollResult, PollScope, TableReading } from '../../collect/driver.ts'
 import type { CommandOutputs, ShowCommand, TableParser, Vendor } from '../../collect/vendors/vendor.ts'
-import { errorMessage } from '../../platform/log.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
 import { quoteDeviceError } from './transport.ts'
 

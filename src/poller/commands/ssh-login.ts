@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
+import { errorMessage } from '../../base/platform/log.ts'
 import {
   DeviceUnreachableError,
   LoginAbortedError,
   LoginRefusedError,
   LoginWithheldError,
 } from '../../collect/driver.ts'
-import { errorMessage } from '../../platform/log.ts'
 import type { UserLogin } from '../../settings/devices/credential.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 

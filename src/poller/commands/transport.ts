@@ -1,9 +1,9 @@
 /** What the runners for eAPI and SSH have in common. */
 
 import type { Duplex } from 'node:stream'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { DeviceUnreachableError } from '../../collect/driver.ts'
 import type { ShowCommand, Vendor } from '../../collect/vendors/vendor.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import type { IdentityCheck } from './identity-check.ts'
 import type { TransportLimits } from './limits.ts'
 import type { DeviceLogins } from './login-gate.ts'

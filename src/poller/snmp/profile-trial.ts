@@ -1,10 +1,10 @@
 /** The parts of `netq test profile` that need no server. */
 
 import * as z from 'zod'
+import { ConfigError, parseYamlFile, toConfigIssues } from '../../base/config/yaml-validation.ts'
 import { testProfiles } from '../../collect/snmp/profiles/report.ts'
 import { parseSavedWalk, SavedWalkReader } from '../../collect/snmp/saved-walk.ts'
 import { SYSTEM_SCALARS } from '../../collect/snmp/system.ts'
-import { ConfigError, parseYamlFile, toConfigIssues } from '../../config/yaml-validation.ts'
 import { type Profiles, profilesSchema } from '../../settings/devices/profile.ts'
 
 /** The file may have other sections of `netq apply` too. */

@@ -1,11 +1,11 @@
 import { hash, timingSafeEqual } from 'node:crypto'
 import { deriveReadCredential, type NodeIdentity } from '../../access/definitions/read-access.ts'
+import { isLinkLocal, normalizeIp } from '../../base/text/net/ip.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
 import { readLogin, readStoreAccess } from '../../store/settings/logins.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { isLinkLocal, normalizeIp } from '../../text/net/ip.ts'
 
 /** A pre-approved host has only the fingerprint in the store, which is public and must not serve as a key. */
 const SHA1_HEX_LENGTH = 40

@@ -4,9 +4,9 @@ import {
   NODE_KEY_HEADER,
   parseNodeIdentity,
 } from '../../access/definitions/read-access.ts'
+import { getRemoteAddress } from '../../base/http/connection-limiter.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'

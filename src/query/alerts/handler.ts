@@ -1,4 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,
@@ -14,8 +16,6 @@ import { parseAlertRows } from '../../store/read/alerts.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import {
   buildRetentionWarnings,
   scanHistoryRange,

@@ -1,6 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import type { AlertOverview } from '../definitions/store-reader.ts'
 
 const MAX_PROBLEM_CHARS = 500

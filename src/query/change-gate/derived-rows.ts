@@ -1,9 +1,5 @@
 /** Finds the rows that came or went with an interface, a VNI or a subnet. */
 
-import type { ParsedChange } from '../../history/read/parsed-change.ts'
-import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
-import { type Row, toListItems } from '../../tables/core/table.ts'
-import { parseNexthop } from '../../tables/l3/route.ts'
 import {
   containsSubnet,
   formatIp,
@@ -12,7 +8,11 @@ import {
   isRoutable,
   parsePrefix,
   toNetworkAddress,
-} from '../../text/net/ip.ts'
+} from '../../base/text/net/ip.ts'
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
+import { type Row, toListItems } from '../../tables/core/table.ts'
+import { parseNexthop } from '../../tables/l3/route.ts'
 import { isDynamicRoute } from '../definitions/routine-changes.ts'
 import { isWorkload } from './workloads.ts'
 

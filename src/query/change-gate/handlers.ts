@@ -1,5 +1,8 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { warningsToJson } from '../../base/messages/query-warnings.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   type ChangeSummaryJson,
   toChangeJson,
@@ -12,9 +15,6 @@ import {
   SECTION_NAMES,
   toGateExitStatus,
 } from '../../detect/definitions/change-gate/report.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { createNodeMatcher } from '../../text/net/node-selector.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   createHostFilter,
   defineQuery,

@@ -1,8 +1,8 @@
+import { formatAge } from '../../base/text/format/duration.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type GateContext, scanHosts } from './context.ts'
 import { toRowSubject } from './differences.ts'
 

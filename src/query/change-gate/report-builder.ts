@@ -1,3 +1,4 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import {
   FINDING_STATUSES,
   type FindingStatus,
@@ -7,7 +8,6 @@ import {
   SECTION_NAMES,
   type SectionName,
 } from '../../detect/definitions/change-gate/report.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 
 /** Reports are kept in the store's memory. */
 const MAX_LISTED_PER_SECTION = 50

@@ -1,9 +1,9 @@
+import { parsePrefix } from '../../base/text/net/ip.ts'
+import { bindNodeMatcher, type LabeledNode } from '../../base/text/net/node-selector.ts'
+import { compileGlob } from '../../base/text/parse/glob.ts'
 import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
 import { ANY_TABLE, parseFindingPattern } from '../../detect/definitions/change-gate/patterns.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
-import { bindNodeMatcher, type LabeledNode } from '../../text/net/node-selector.ts'
-import { compileGlob } from '../../text/parse/glob.ts'
 import type { FindingSubject } from './report-builder.ts'
 
 export type HostMatcher = (hostname: string) => boolean

@@ -1,3 +1,4 @@
+import { isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { forEachDifference } from '../../history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
@@ -7,7 +8,6 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { type GateContext, scanHosts } from './context.ts'
 
 interface ChangedNode {

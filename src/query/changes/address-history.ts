@@ -1,4 +1,6 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { normalizeIp } from '../../base/text/net/ip.ts'
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
@@ -10,8 +12,6 @@ import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
 import {
   createHostFilter,
   defineQuery,

@@ -1,9 +1,9 @@
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { listForwardingDetails } from '../../tables/l3/forwarding.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { formatFieldChanges, humanizeFieldName } from './field-diff.ts'
 
 /** Limits on the text that describes an added or removed row, and a line of configuration. */

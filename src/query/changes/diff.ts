@@ -1,6 +1,10 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../base/messages/query-warnings.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatTable, toPrintable } from '../../base/text/format/table.ts'
+import { formatIsoSeconds, isSnapshotName } from '../../base/text/parse/time.ts'
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { NewestChangesBuffer } from '../../history/read/newest-changes-buffer.ts'
@@ -9,10 +13,6 @@ import { buildLossWarnings, buildReplicaWarnings } from '../../store/read/replic
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatTable, toPrintable } from '../../text/format/table.ts'
-import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,

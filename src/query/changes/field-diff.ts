@@ -1,6 +1,6 @@
+import { subtractList } from '../../base/text/parse/subtract-list.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { subtractList } from '../../text/parse/subtract-list.ts'
 
 const EMPTY_VALUE_TEXT = 'none'
 

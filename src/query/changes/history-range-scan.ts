@@ -1,5 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   findNewestChanges,
   type HistoryRange,
@@ -15,8 +17,6 @@ import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildCollectionWarnings,
   buildNotProvidedWarnings,

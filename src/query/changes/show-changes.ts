@@ -1,6 +1,6 @@
+import { formatAge } from '../../base/text/format/duration.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { getTableTitle, selectTables } from '../../tables/index.ts'
-import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'

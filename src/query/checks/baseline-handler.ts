@@ -1,3 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import { toCheckFinding } from '../../detect/check-engine/evaluate.ts'
 import { bgpLossTest } from '../../detect/checks/bgp.ts'
 import { isisLossTest } from '../../detect/checks/isis.ts'
@@ -22,9 +25,6 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { formatEndpoint } from '../../text/net/endpoint.ts'
 import {
   defineQuery,
   type QueryDataSources,

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import type { QueryWarning } from '../../base/messages/query-warnings.ts'
+import { formatTable } from '../../base/text/format/table.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -14,8 +16,6 @@ import { oneWayLldpTest } from '../../detect/checks/lldp-gaps.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { formatTable } from '../../text/format/table.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'

@@ -1,3 +1,6 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
 import {
   ENDPOINT_KINDS,
@@ -9,9 +12,6 @@ import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { parsePrefixArgument } from '../../tables/core/filters.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createArraySchema,

@@ -1,6 +1,8 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { formatTable } from '../../base/text/format/table.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../console/definitions/console-api.ts'
 import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../detect/check-engine/evaluate.ts'
 import type {
@@ -9,8 +11,6 @@ import type {
   CheckVerdict,
   ListedRows,
 } from '../../detect/check-engine/types.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { formatTable } from '../../text/format/table.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,

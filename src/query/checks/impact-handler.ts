@@ -1,5 +1,7 @@
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import {
   IMPACT_CODES,
   IMPACT_RESULTS,
@@ -11,8 +13,6 @@ import { type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { formatTable, toPrintable } from '../../text/format/table.ts'
 import {
   buildResultJson,
   buildUnknownHostWarnings,

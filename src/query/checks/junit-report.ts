@@ -1,9 +1,9 @@
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { formatWarnings, type QueryWarning } from '../../base/messages/query-warnings.ts'
+import { formatJunit, type JunitCase, type JunitSuite } from '../../base/text/format/junit.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { type CheckFinding, type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
-import { formatJunit, type JunitCase, type JunitSuite } from '../../text/format/junit.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import { toCheckName } from '../definitions/check-specs.ts'
 import { type CheckComparison, toChangeVerdict } from './compare-with-earlier.ts'
 

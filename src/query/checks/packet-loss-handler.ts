@@ -1,3 +1,5 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 import { describeCableLoss } from '../../detect/reachability/lossy-links.ts'
 import {
   COUNTER_SIGNS,
@@ -7,8 +9,6 @@ import {
   PROBE_SIGNS,
   RETRANSMISSION_SIGNS,
 } from '../../network/loss/link-signs.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,

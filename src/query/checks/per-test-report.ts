@@ -3,10 +3,10 @@
  * listed as unverified and do not pass.
  */
 
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { type CheckFinding, type CheckResult, listFindingHosts } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { toCheckName } from '../definitions/check-specs.ts'
 
 export interface PerTestReportInput {

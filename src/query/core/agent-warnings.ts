@@ -1,6 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../base/messages/quota-reasons.ts'
 import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import {
   evaluateLiveness,
   hasClockSkew,
@@ -8,7 +9,6 @@ import {
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
-import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 

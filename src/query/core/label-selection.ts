@@ -1,7 +1,7 @@
 import { formatWarnings } from '../../base/messages/query-warnings.ts'
+import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
 import { requireSelectedHosts } from '../../settings/labels/selectors.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
-import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import type { AgentRecord } from '../definitions/store-reader.ts'
 import type { QueryDataSources, QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'

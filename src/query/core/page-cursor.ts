@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { attempt } from '../../attempt.ts'
+import { attempt } from '../../base/attempt.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { QueryRequest } from '../../base/protocol/local-api.ts'
 

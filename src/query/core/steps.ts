@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { parseDuration } from '../../base/text/parse/time.ts'
 import { SAMPLE_INTERVALS_MS, type SampleKind } from '../../stats/definitions/samples.ts'
 import type { Steps } from '../../stats/rate-series.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import type { QueryParams } from './handler.ts'
 import { parseStatsRange } from './interface-usage.ts'
 import { numberSchema, timestampSchema } from './json-schema.ts'

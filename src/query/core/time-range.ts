@@ -1,6 +1,10 @@
 import { statSync } from 'node:fs'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { queryWarnings } from '../../base/messages/query-warnings.ts'
+import { formatServiceCommand, isInContainer } from '../../base/platform/daemon/container.ts'
+import { FORMAT_VERSIONS, NewerFormatError } from '../../base/platform/storage-format.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { findRangeReference, formatIsoSeconds, readTime, shareQueryZone } from '../../base/text/parse/time.ts'
 import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type {
@@ -12,12 +16,8 @@ import { PointInTimeReader, readPrunedHistory } from '../../history/read/point-i
 import { HistoryDb } from '../../history/storage/history-db.ts'
 import { readLosses } from '../../history/storage/lost-changes.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
-import { formatServiceCommand, isInContainer } from '../../platform/daemon/container.ts'
-import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { resolveLimits } from '../../settings/limits/schema.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { findRangeReference, formatIsoSeconds, readTime, shareQueryZone } from '../../text/parse/time.ts'
 import type { StoreReader } from '../definitions/store-reader.ts'
 import type { QueryParams } from './handler.ts'
 

@@ -1,9 +1,9 @@
 /** The JSON of `netq trace ... between`, and its wording, which the CLI and the console share. */
 
 import type { MessageJson } from '../../base/messages/catalog.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
 
 /** `changed` is delivered, on other paths than at first. */
 export const PATH_STATE_LABELS = {

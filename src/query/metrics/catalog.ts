@@ -1,4 +1,4 @@
-import type { MetricFamily } from '../../text/format/prometheus.ts'
+import type { MetricFamily } from '../../base/text/format/prometheus.ts'
 import {
   alertCountMetrics,
   alertingMetrics,

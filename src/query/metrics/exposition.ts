@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { constants, createGzip, type Gzip } from 'node:zlib'
-import { formatFamilyHeader } from '../../text/format/prometheus.ts'
+import { formatFamilyHeader } from '../../base/text/format/prometheus.ts'
 import { LabelTable } from './label-table.ts'
 import type { MetricSet } from './metric-set.ts'
 import { encodeTexts, SeriesWriter } from './series-writer.ts'

@@ -1,4 +1,4 @@
-import { formatLabelPair } from '../../text/format/prometheus.ts'
+import { formatLabelPair } from '../../base/text/format/prometheus.ts'
 import type { MetricSet } from './metric-set.ts'
 
 /** Longer than any real name. Every series repeats its labels, so an agent must not choose their size. */

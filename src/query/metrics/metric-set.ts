@@ -1,4 +1,4 @@
-import type { MetricFamily } from '../../text/format/prometheus.ts'
+import type { MetricFamily } from '../../base/text/format/prometheus.ts'
 
 /** The parts of the endpoint that a scrape gets without `collect[]`. */
 export const DEFAULT_COLLECTORS = [

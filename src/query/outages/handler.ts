@@ -1,5 +1,13 @@
 import { ApiError } from '../../base/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import {
+  formatMarkdownCode,
+  formatMarkdownHeading,
+  formatMarkdownList,
+} from '../../base/text/format/markdown.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { Outage } from '../../detect/definitions/outages/outage.ts'
 import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
 import { listOutageFacts, listPathCells } from '../../detect/definitions/outages/outage-text.ts'
@@ -8,10 +16,6 @@ import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { formatMarkdownCode, formatMarkdownHeading, formatMarkdownList } from '../../text/format/markdown.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildResultJson,
   buildUnknownHostWarnings,

@@ -1,3 +1,5 @@
+import { formatMarkdownHeading, formatMarkdownTable } from '../../base/text/format/markdown.ts'
+import { formatTable } from '../../base/text/format/table.ts'
 import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
 import {
   formatAffected,
@@ -6,8 +8,6 @@ import {
   formatStart,
   type TimeFormatter,
 } from '../../detect/definitions/outages/outage-text.ts'
-import { formatMarkdownHeading, formatMarkdownTable } from '../../text/format/markdown.ts'
-import { formatTable } from '../../text/format/table.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { GAP_COLUMNS, OUTAGES_SCHEMA } from './json.ts'
 

@@ -5,10 +5,10 @@ import {
   NODE_KEY_HEADER,
   parseNodeIdentity,
 } from '../../access/definitions/read-access.ts'
-import { readNodeApiToken } from '../../config/node-api-token.ts'
-import { readFileIfExists } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { readNodeApiToken } from '../../base/config/node-api-token.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 
 /** The agent writes the identity when it starts, and normally enrolls within a second. */
 const ENROLLING_MS = 10_000

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
+import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import type { RouteInput } from '../../base/protocol/route.ts'
 import { alertByTokenRoute } from '../../detect/definitions/alerts/routes.ts'
 import { BASELINE_QUERY_TIMEOUT_MS } from '../../detect/definitions/baseline-commands.ts'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { HttpError, type HttpReply } from '../../base/http/reply.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import {
   type ApplyRequest,
   CONFIGURATION_TIMEOUT_MS,
   MAX_CONFIGURATION_BYTES,
 } from '../../settings/framework/configuration.ts'
 import { configurationByTokenRoute } from '../../settings/framework/routes.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
 

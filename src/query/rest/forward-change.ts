@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http'
+import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
+import { getRemoteAddress } from '../../base/http/connection-limiter.ts'
+import { requireShallowJson } from '../../base/http/json-depth.ts'
+import { HttpError, type HttpReply } from '../../base/http/reply.ts'
+import { readBodyText } from '../../base/platform/net/body.ts'
 import type { AdminRoute } from '../../base/protocol/route.ts'
-import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
-import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import { requireShallowJson } from '../../http/json-depth.ts'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
-import { readBodyText } from '../../platform/net/body.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { MAX_CONFIGURATION_BYTES } from '../../settings/framework/configuration.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import { readBearerToken } from '../service/token-authenticator.ts'
 
 const MAX_BODY_BYTES = 8192

@@ -1,8 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { createProblem } from '../../base/messages/problem.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
+import { InvalidParametersError } from '../../base/grammar/rest-parameters.ts'
 import {
   abortResponse,
   HttpError,
@@ -10,9 +7,12 @@ import {
   sendReply,
   toErrorReply,
   toProblemReply,
-} from '../../http/reply.ts'
-import { TokenBucket } from '../../http/token-bucket.ts'
-import { toSafeJson } from '../../text/format/json.ts'
+} from '../../base/http/reply.ts'
+import { TokenBucket } from '../../base/http/token-bucket.ts'
+import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { createProblem } from '../../base/messages/problem.ts'
+import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
 import { DOCUMENT_FORMATS, findDocumentFormat } from '../definitions/document-formats.ts'
 import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { classifyQuery } from '../definitions/specs.ts'

@@ -1,9 +1,9 @@
-import { MAX_PAGE_ROWS } from '../../base/protocol/local-api.ts'
 import {
   deriveQueryParameters,
   InvalidParametersError,
   type RestParameterMapping,
-} from '../../grammar/rest-parameters.ts'
+} from '../../base/grammar/rest-parameters.ts'
+import { MAX_PAGE_ROWS } from '../../base/protocol/local-api.ts'
 import { isSiteQuery } from '../../settings/sites/site-query.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'

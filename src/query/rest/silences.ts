@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import { silenceByTokenRoute } from '../../notifier/definitions/routes.ts'
 import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatBytes } from '../../base/text/format/units.ts'
 import type { DiskSample, ResourceSample } from '../../stats/definitions/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { formatBytes } from '../../text/format/units.ts'
 import { explainStatisticsFailure } from '../core/interface-usage.ts'
 import { nullableNumberSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'

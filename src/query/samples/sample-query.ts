@@ -1,13 +1,13 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../stats/definitions/samples.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
 import {
   defineQuery,

@@ -1,9 +1,9 @@
 /** Keeps netqd small on a small network, and fast on a large one. */
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { collectGarbage } from '../../platform/daemon/idle-memory.ts'
-import { optimizeOnlyHotCode } from '../../platform/daemon/optimization.ts'
-import { loadMallocControl } from '../../platform/native/malloc.ts'
+import { collectGarbage } from '../../base/platform/daemon/idle-memory.ts'
+import { optimizeOnlyHotCode } from '../../base/platform/daemon/optimization.ts'
+import { loadMallocControl } from '../../base/platform/native/malloc.ts'
 
 const MIB = 2 ** 20
 /** A thread that holds more has the data of a large network or query. */

@@ -1,20 +1,20 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { createProblem } from '../../base/messages/problem.ts'
-import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../base/protocol/local-api.ts'
-import { getClientId } from '../../http/connection-limiter.ts'
+import { getClientId } from '../../base/http/connection-limiter.ts'
 import {
   abortResponse,
   type HttpReply,
   negotiateErrorFormat,
   toErrorReply,
   toProblemReply,
-} from '../../http/reply.ts'
-import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
-import type { Logger } from '../../platform/log.ts'
-import { readBodyText } from '../../platform/net/body.ts'
+} from '../../base/http/reply.ts'
+import type { ResponseMemoryBudget } from '../../base/http/response-memory-budget.ts'
+import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { createProblem } from '../../base/messages/problem.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { readBodyText } from '../../base/platform/net/body.ts'
+import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../base/protocol/local-api.ts'
 import { SITE_QUERY_PREFIX } from '../../settings/sites/site-query.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import { fromLegacyRequest } from '../definitions/legacy-queries.ts'

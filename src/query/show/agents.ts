@@ -1,3 +1,5 @@
+import { formatAge } from '../../base/text/format/duration.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import {
   correctClockSkew,
   evaluateLiveness,
@@ -10,8 +12,6 @@ import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollme
 import { ntpTable } from '../../tables/host/ntp.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { findTable, getTableTitle } from '../../tables/index.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import {
   buildAgentWarnings,
   buildEnrollmentWarnings,

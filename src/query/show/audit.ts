@@ -10,9 +10,9 @@ import {
 } from '../../access/definitions/audit-events.ts'
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import type { ClusterView } from '../../base/protocol/local-api.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MAX_CHANGES_PER_RESULT } from '../changes/history-range-scan.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {

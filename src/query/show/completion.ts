@@ -1,8 +1,8 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import {
   createHostFilter,
   type QueryDataSources,

@@ -1,10 +1,10 @@
+import { formatAge } from '../../base/text/format/duration.ts'
 import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
 import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
 import { toHeldDevice } from '../../settings/devices/device-hold.ts'
 import { describeHold } from '../../settings/devices/held-device.ts'
 import { type Device, formatDeviceAddress } from '../../settings/devices/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { formatAge } from '../../text/format/duration.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,

@@ -1,4 +1,7 @@
 import { warningsToJson } from '../../base/messages/query-warnings.ts'
+import { formatTable } from '../../base/text/format/table.ts'
+import { formatSiUnits } from '../../base/text/format/units.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
 import {
   computeStepRates,
@@ -6,9 +9,6 @@ import {
   requirePointLimit,
   type StepRates,
 } from '../../stats/rate-series.ts'
-import { formatTable } from '../../text/format/table.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { defineQuery, type QueryDataSources, type QueryParams } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'

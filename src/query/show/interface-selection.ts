@@ -1,10 +1,10 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../../stats/sample-archive.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,

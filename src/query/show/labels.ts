@@ -1,8 +1,8 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { isLabelSelector } from '../../base/text/net/node-selector.ts'
 import { listLabeledNodes, type NodeLabels } from '../../settings/labels/node-labels.ts'
 import { LABEL_SOURCES } from '../../settings/labels/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { isLabelSelector } from '../../text/net/node-selector.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,

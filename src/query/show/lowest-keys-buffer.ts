@@ -1,5 +1,5 @@
+import { compareStrings, toNaturalSortKey } from '../../base/text/format/natural-sort.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { compareStrings, toNaturalSortKey } from '../../text/format/natural-sort.ts'
 
 /** About 100,000 routes. */
 const MAX_SORTED_CHARS = 32 * 2 ** 20

@@ -1,6 +1,6 @@
+import { formatAge } from '../../base/text/format/duration.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { formatAge } from '../../text/format/duration.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {
   booleanSchema,

@@ -1,12 +1,12 @@
 import { queryWarnings } from '../../base/messages/query-warnings.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatBytes } from '../../base/text/format/units.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { readHostSizes } from '../../history/maintenance/size-retention.ts'
 import { readLosses } from '../../history/storage/lost-changes.ts'
 import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../settings/limits/schema.ts'
 import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatBytes } from '../../text/format/units.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,

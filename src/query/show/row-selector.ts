@@ -1,3 +1,4 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import {
   formatRowKey,
   type QueryArguments,
@@ -5,7 +6,6 @@ import {
   type Table,
   type TableQuerySpec,
 } from '../../tables/core/table.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { MissingRowsCallback, RowPage, ScanOptions, StoreReader } from '../definitions/store-reader.ts'
 import { estimateRowChars, LowestKeysBuffer, type SelectedRow } from './lowest-keys-buffer.ts'
 

@@ -1,8 +1,8 @@
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { formatRule } from '../../notifier/definitions/notifications.ts'
 import { selectRuleHosts } from '../../notifier/definitions/rule-hosts.ts'
 import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../notifier/definitions/silence.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {
   createArraySchema,

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { applyQueryView, type StoredRow, type Table, type TableQuerySpec } from '../../tables/core/table.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import {
   type ChangeFilter,
   describeChangeColumns,

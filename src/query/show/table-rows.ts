@@ -1,11 +1,11 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { TableLayout } from '../../base/text/format/table.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { toSafeJson } from '../../text/format/json.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { TableLayout } from '../../text/format/table.ts'
 import {
   buildCollectionWarnings,
   buildNotProvidedWarnings,

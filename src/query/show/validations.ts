@@ -1,13 +1,13 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { compileGlob } from '../../base/text/parse/glob.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { compileGlob } from '../../text/parse/glob.ts'
 import {
   buildRetentionWarnings,
   defaultToLastDay,

@@ -1,5 +1,5 @@
+import { isViewWord } from '../../base/grammar/view-words.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { isViewWord } from '../../grammar/view-words.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'

@@ -1,7 +1,7 @@
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { formatTable, toPrintable } from '../../base/text/format/table.ts'
+import { type ParsedTable, parseTableText } from '../../base/text/parse/table-text.ts'
 import { SITE_FAILURES } from '../../settings/sites/failure.ts'
-import { formatTable, toPrintable } from '../../text/format/table.ts'
-import { type ParsedTable, parseTableText } from '../../text/parse/table-text.ts'
 import { MAX_TOTAL_BYTES } from './answer.ts'
 import type { MergedOutcome, SiteOutcome } from './outcome.ts'
 

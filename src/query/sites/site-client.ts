@@ -1,4 +1,11 @@
 import type { IncomingMessage } from 'node:http'
+import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
+import { type HttpRequest, sendRequest } from '../../base/http/client/request.ts'
+import {
+  describeConnectionError,
+  IdentityMismatchError,
+  requireServerIdentity,
+} from '../../base/http/client/server-identity.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
@@ -6,16 +13,9 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../base/protocol/local-api.ts'
-import { PinnedPool } from '../../http/client/pinned-pool.ts'
-import { type HttpRequest, sendRequest } from '../../http/client/request.ts'
-import {
-  describeConnectionError,
-  IdentityMismatchError,
-  requireServerIdentity,
-} from '../../http/client/server-identity.ts'
+import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
 import type { SiteFailureKind } from '../../settings/sites/failure.ts'
 import type { SiteAccess, SiteServer } from '../../settings/sites/schema.ts'
-import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { aliveRoute, runQueryRoute } from '../definitions/routes.ts'
 import {
   type ByteBudget,

@@ -1,5 +1,5 @@
 import { constants, DatabaseSync, type StatementSync } from 'node:sqlite'
-import { toSafeJson } from '../../text/format/json.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
 import { SQLITE_COLUMN_TYPES, type SqlValue } from './types.ts'
 import type { SqlViewFields } from './views.ts'
 

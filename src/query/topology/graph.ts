@@ -1,5 +1,5 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { Neighbor } from '../../network/cabling/cable-graph.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { findWorstState, type LinkState, type TopologyNode } from '../definitions/topology.ts'
 
 /** A row with its `hostname`, its `lastChanged` in epoch seconds, and `current: false` if it is stale. */

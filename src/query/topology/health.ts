@@ -1,11 +1,11 @@
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { Alert, StoredCondition } from '../../detect/definitions/alerts/alert.ts'
 import { locateLoss } from '../../network/loss/locate.ts'
 import { PlaceIndex } from '../../network/loss/places.ts'
 import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { isManagementPort } from '../../text/net/management-port.ts'
 import {
   findWorstState,
   type LinkState,

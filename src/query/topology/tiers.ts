@@ -1,5 +1,5 @@
-import { isManagementPort } from '../../text/net/management-port.ts'
-import { buildNeighborMap } from '../../text/net/neighbor-map.ts'
+import { isManagementPort } from '../../base/text/net/management-port.ts'
+import { buildNeighborMap } from '../../base/text/net/neighbor-map.ts'
 import type { CableBundle, TopologyGraph } from './graph.ts'
 
 /** Port names typical of servers (Linux and hypervisors), or a MAC address. */

@@ -1,3 +1,4 @@
+import { normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
@@ -5,7 +6,6 @@ import { isFailingProbe } from '../../network/loss/probe-pairs.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
-import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import type { TraceResult } from './trace.ts'
 
 /** The ends and tunnels of a traced path. Addresses are canonical and have no prefix length. */

@@ -1,8 +1,8 @@
+import { formatAge } from '../../base/text/format/duration.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import { getLastHop, getPathMtu, type TraceHop, type TracePath } from '../../network/forwarding/path.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/stop-traits.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatTable, toPrintable } from '../../text/format/table.ts'
 import type { LinkErrors, ProbeEvidence, TraceResult } from './trace.ts'
 
 const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [

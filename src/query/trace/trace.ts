@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { sendFromBeyond, sendFromHost, sendFromOutside } from '../../network/forwarding/agentless-sender.ts'
 import { findReflectingPort } from '../../network/forwarding/bridge-ports.ts'
@@ -29,7 +30,6 @@ import {
   resolveTraceSource,
 } from '../../network/forwarding/start-points.ts'
 import { checkTtl } from '../../network/forwarding/ttl.ts'
-import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000

@@ -1,5 +1,5 @@
+import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import { NAME_HELP } from '../framework/cli/value-help.ts'
 import { apiTokenRoutes } from './routes.ts'
 import { TOKEN_SCOPES } from './scopes.ts'

@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   MAX_CREATION_LEAD_MS,
   type NamedSettingDefinition,

@@ -2,9 +2,9 @@
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { parseCertificates } from '../../base/text/net/certificates.ts'
+import { isUnicastAddress } from '../../base/text/net/unicast.ts'
 import { readAuditState } from '../../store/read/audit-log.ts'
-import { parseCertificates } from '../../text/net/certificates.ts'
-import { isUnicastAddress } from '../../text/net/unicast.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { type AuditSyslog, auditSyslogSchema } from './schema.ts'
 

@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { containsPrivateKey, isAgeRecipient } from '../../text/parse/age-keys.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { containsPrivateKey, isAgeRecipient } from '../../base/text/parse/age-keys.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,

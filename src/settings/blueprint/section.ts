@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
 import {
   type EditContext,
   type Objects,

@@ -1,10 +1,10 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatTable } from '../../base/text/format/table.ts'
 import { pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import type { MasterForwardDeps, SettingView } from '../../cluster/api/core/forward-to-master.ts'
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { isAnonymousOrAgent, listClients } from '../../store/client/client-list.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
-import { formatTable } from '../../text/format/table.ts'
 
 const MAX_LISTED_CLIENTS = 10
 

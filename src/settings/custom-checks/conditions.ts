@@ -1,12 +1,12 @@
-import { normalizeSpaces } from '../../config/text-decoding.ts'
-import type { FieldType, Row } from '../../tables/core/table.ts'
-import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
+import { normalizeSpaces } from '../../base/config/text-decoding.ts'
+import { parseBooleanWord } from '../../base/text/parse/boolean-word.ts'
 import {
   compileFilterCondition,
   formatConditionValue,
   validateFilterCondition,
-} from '../../text/parse/filter-condition.ts'
-import { isGlobPattern } from '../../text/parse/glob.ts'
+} from '../../base/text/parse/filter-condition.ts'
+import { isGlobPattern } from '../../base/text/parse/glob.ts'
+import type { FieldType, Row } from '../../tables/core/table.ts'
 import type { CustomTableCheck } from './schema.ts'
 
 /** Splits at separators outside a glob's brackets. */
@@ -25,7 +25,7 @@ export function splitHostPatterns(hosts: string): string[] {
 }
 
 /**
- * Translates a condition as people write it to the stored form (text/parse/filter-condition.ts), which every
+ * Translates a condition as people write it to the stored form (base/text/parse/filter-condition.ts), which every
  * release evaluates. Any one of the resulting conditions must match.
  */
 export function parseWrittenCondition(written: string, type: FieldType): ParsedCondition {

@@ -1,9 +1,9 @@
 /** The format of a file in checks.d. netqd reads the files (query/checks/custom/loader.ts). */
 
-import { straightenCode } from '../../config/text-decoding.ts'
-import { strictMappingSchema } from '../../config/yaml-validation.ts'
+import { straightenCode } from '../../base/config/text-decoding.ts'
+import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
+import { findSelectorProblem } from '../../base/text/net/node-selector.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
-import { findSelectorProblem } from '../../text/net/node-selector.ts'
 import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
 export const MAX_CHECKS = 100

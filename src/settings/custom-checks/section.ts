@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
+import { ConfigError } from '../../base/config/yaml-validation.ts'
+import { serveRoute } from '../../base/http/serve-route.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { formatTable } from '../../base/text/format/table.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { ConfigError } from '../../config/yaml-validation.ts'
-import { serveRoute } from '../../http/serve-route.ts'
-import type { Logger } from '../../platform/log.ts'
 import type { StoreReader } from '../../query/definitions/store-reader.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatCustomChecksField, readCustomChecks } from '../../store/settings/read.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatTable } from '../../text/format/table.ts'
 import { editSection } from '../framework/server/edit-loop.ts'
 import { showCustomChecksRoute } from './routes.ts'
 import type { CustomCheck, CustomCheckCoverage } from './schema.ts'

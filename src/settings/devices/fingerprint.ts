@@ -1,4 +1,4 @@
-import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 import { type DriverName, getTransport } from './drivers.ts'
 
 /** As `ssh-keygen -l` prints it. */

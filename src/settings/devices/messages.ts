@@ -1,6 +1,6 @@
 import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { defineInvalidSetting, NAME_RULE, nameFacts } from '../framework/message-forms.ts'
 import { formatHoldNotice } from './held-device.ts'
 

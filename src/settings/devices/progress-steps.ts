@@ -8,7 +8,7 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../../base/messages/schemas.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 
 const device = { name: safeNameSchema, address: safeTextSchema }
 /** `problem` is a lowercase clause without a final period. */

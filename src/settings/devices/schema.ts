@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { formatEndpoint } from '../../text/net/endpoint.ts'
-import { parseJumpHost } from '../../text/net/jump-host.ts'
+import { formatEndpoint } from '../../base/text/net/endpoint.ts'
+import { parseJumpHost } from '../../base/text/net/jump-host.ts'
 import { namedRecordSchema, SETTING_NAME_PATTERN } from '../framework/named-setting.ts'
 import { DRIVER_NAMES } from './drivers.ts'
 import { isDeviceFingerprint } from './fingerprint.ts'

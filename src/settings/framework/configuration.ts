@@ -1,7 +1,7 @@
 /** The requests and results of `netq export` and `netq apply`. The CLI loads this file, so it has no zod. */
 
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { toPrintable, truncatePrintable } from '../../base/text/format/table.ts'
 import type { HeldDevice } from '../devices/held-device.ts'
 
 export const MAX_CONFIGURATION_BYTES = 8_000_000

@@ -1,6 +1,6 @@
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema } from '../../base/messages/schemas.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 
 export const intentErrors = withHttpStatus(404, {
   'large-intent': fixedMessage(

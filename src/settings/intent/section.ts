@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { formatShortList } from '../../base/text/format/short-list.ts'
+import { isJsonObject } from '../../base/text/parse/json.ts'
 import { readIntent } from '../../store/settings/read.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { isJsonObject } from '../../text/parse/json.ts'
 import { devicesSection } from '../devices/section.ts'
 import { objectNameSchema } from '../framework/server/field-schemas.ts'
 import {

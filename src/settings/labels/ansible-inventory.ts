@@ -1,9 +1,14 @@
 import { UserError } from '../../base/messages/exit-status.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
-import { LABEL_KEY_PATTERN, LABEL_VALUE_PATTERN, type Labels, MAX_LABELS } from '../../text/net/labels.ts'
-import { isJsonObject, parsePythonJson } from '../../text/parse/json.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { isValidHostname, normalizeHostname } from '../../base/text/net/hostname.ts'
+import {
+  LABEL_KEY_PATTERN,
+  LABEL_VALUE_PATTERN,
+  type Labels,
+  MAX_LABELS,
+} from '../../base/text/net/labels.ts'
+import { isJsonObject, parsePythonJson } from '../../base/text/parse/json.ts'
 
 const MAX_LISTED_HOSTS = 5
 const GROUP_PREFIX = 'group:'

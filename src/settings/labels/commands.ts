@@ -1,7 +1,7 @@
 import { UserError } from '../../base/messages/exit-status.ts'
+import { parseLabel } from '../../base/text/net/labels.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readUserFile } from '../../cli/core/user-files.ts'
-import { parseLabel } from '../../text/net/labels.ts'
 import { parseInventoryLabels } from './ansible-inventory.ts'
 import { addLabelsRoute, deleteImportedLabelsRoute, deleteLabelsRoute, importLabelsRoute } from './routes.ts'
 

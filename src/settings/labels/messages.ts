@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 
 /** The first few of `count` nodes. */
 const nodeList = { hosts: textListSchema, count: numberFactSchema }

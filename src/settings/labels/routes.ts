@@ -1,5 +1,5 @@
 import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
-import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
+import { isValidHostname, normalizeHostname } from '../../base/text/net/hostname.ts'
 import {
   LABEL_KEY_PATTERN,
   LABEL_KEY_RULE,
@@ -8,7 +8,7 @@ import {
   type Labels,
   MAX_LABELS,
   parseLabel,
-} from '../../text/net/labels.ts'
+} from '../../base/text/net/labels.ts'
 
 /** Twice MAX_STORED_LABEL_CHARS. */
 const MAX_BODY_BYTES = 8_000_000

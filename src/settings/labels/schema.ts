@@ -1,5 +1,5 @@
-import { isValidLabel, type Labels, MAX_LABELS } from '../../text/net/labels.ts'
-import { HostResolver } from '../../text/net/neighbor-identity.ts'
+import { isValidLabel, type Labels, MAX_LABELS } from '../../base/text/net/labels.ts'
+import { HostResolver } from '../../base/text/net/neighbor-identity.ts'
 
 /** The size limit of `StoredLabels` as JSON. 10,000 nodes with five labels each take about a quarter. */
 export const MAX_STORED_LABEL_CHARS = 4_000_000

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import type { CommandResult } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import type { Labels } from '../../base/text/net/labels.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
-import type { Labels } from '../../text/net/labels.ts'
 import type { FunctionCall } from '../framework/configuration-edit.ts'
 import {
   EditConflictError,

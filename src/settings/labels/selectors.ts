@@ -1,12 +1,12 @@
 import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import {
   createNodeMatcher,
   findSelectorProblem,
   isLabelSelector,
   type LabeledNode,
-} from '../../text/net/node-selector.ts'
+} from '../../base/text/net/node-selector.ts'
 
 /** Throws ApiError for a malformed label selector. Accepts any hostname pattern. */
 export function requireValidSelector(pattern: string): void {

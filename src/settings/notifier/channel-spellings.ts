@@ -1,7 +1,11 @@
 /** Rewrites the command line's spellings of channel settings to those that every release reads. */
 
-import { type ConfigIssue, createConfigIssue, type ParsedYamlFile } from '../../config/yaml-validation.ts'
-import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
+import {
+  type ConfigIssue,
+  createConfigIssue,
+  type ParsedYamlFile,
+} from '../../base/config/yaml-validation.ts'
+import { formatEndpoint, parseEndpoint } from '../../base/text/net/endpoint.ts'
 
 type Mapping = Record<string, unknown>
 

@@ -1,5 +1,7 @@
 import { UserError } from '../../base/messages/exit-status.ts'
 import type { NotifierConfigEdit } from '../../base/protocol/local-api.ts'
+import { formatEndpoint, parseEndpoint } from '../../base/text/net/endpoint.ts'
+import { parseDuration, parseEndTime } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
 import { FILTER_RULE_KEYS, SEVERITIES } from '../../notifier/definitions/notifications.ts'
@@ -10,8 +12,6 @@ import {
   testNotifierRoute,
 } from '../../notifier/definitions/routes.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
-import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
-import { parseDuration, parseEndTime } from '../../text/parse/time.ts'
 import { applyConfigurationRoute } from '../framework/routes.ts'
 import { editNotifierRoute } from './routes.ts'
 

@@ -1,11 +1,11 @@
 /** The schemas of the keys that several channel types share. */
 
 import type { z } from 'zod'
-import { strictMappingSchema } from '../../config/yaml-validation.ts'
+import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
+import { parseCertificates } from '../../base/text/net/certificates.ts'
+import { isHttpUrl } from '../../base/text/net/http-url.ts'
+import { parseProxyUrl } from '../../base/text/net/proxy-url.ts'
 import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
-import { parseCertificates } from '../../text/net/certificates.ts'
-import { isHttpUrl } from '../../text/net/http-url.ts'
-import { parseProxyUrl } from '../../text/net/proxy-url.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'
 
 /** Output names that are not integrations. */

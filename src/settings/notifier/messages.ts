@@ -6,7 +6,7 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../../base/messages/schemas.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { nameFacts, serverFacts } from '../framework/message-forms.ts'
 
 export const notifierErrors = {

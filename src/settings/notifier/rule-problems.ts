@@ -1,8 +1,8 @@
+import { isLabelSelector } from '../../base/text/net/node-selector.ts'
+import { convertGlobToRegex } from '../../base/text/parse/glob.ts'
+import { isFullRegexMatch, validateRegex } from '../../base/text/parse/regex.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
-import { isLabelSelector } from '../../text/net/node-selector.ts'
-import { convertGlobToRegex } from '../../text/parse/glob.ts'
-import { isFullRegexMatch, validateRegex } from '../../text/parse/regex.ts'
 
 export interface RuleProblem {
   /** Ends with the spelling to use, so it has no final period. */

@@ -1,5 +1,9 @@
 import type { z } from 'zod'
-import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
+import { configFileSchema, strictMappingSchema } from '../../base/config/yaml-validation.ts'
+import { isLabelSelector, isNodePattern } from '../../base/text/net/node-selector.ts'
+import { validateRegex } from '../../base/text/parse/regex.ts'
+import { parseIsoTime } from '../../base/text/parse/time.ts'
+import { findZoneOffset } from '../../base/text/parse/timestamp.ts'
 import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
 import {
   FILTER_RULE_KEYS,
@@ -8,10 +12,6 @@ import {
   SEVERITIES,
 } from '../../notifier/definitions/notifications.ts'
 import { WEEK_MS } from '../../notifier/definitions/silence.ts'
-import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
-import { validateRegex } from '../../text/parse/regex.ts'
-import { parseIsoTime } from '../../text/parse/time.ts'
-import { findZoneOffset } from '../../text/parse/timestamp.ts'
 import { integrationSchema } from './channel-types.ts'
 import { proxySchema } from './field-schemas.ts'
 import { syslogServerSchema } from './syslog-server.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { NotifierSection } from '../../config/yaml-validation.ts'
+import type { NotifierSection } from '../../base/config/yaml-validation.ts'
 import { listReceivers } from '../../notifier/channels/index.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { ipSchema } from '../../base/messages/schemas.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { API_TOKEN_PATTERN } from '../../text/net/api-token.ts'
-import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../text/net/fingerprint.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
+import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../base/text/net/fingerprint.ts'
 import {
   type NamedSettingRecord,
   type NamedSettingView,

@@ -1,5 +1,5 @@
+import { parseTime } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { parseTime } from '../../text/parse/time.ts'
 import { snapshotRoutes } from './routes.ts'
 
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'

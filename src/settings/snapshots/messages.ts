@@ -1,6 +1,6 @@
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema } from '../../base/messages/schemas.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   defineInvalidSetting,
   defineTooMany,

@@ -1,6 +1,6 @@
+import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import { deleteSsoRoute, setSsoRoute, showSsoRoute } from './routes.ts'
 
 const AUTH_METHODS = ['basic', 'post', 'none'] as const

@@ -1,5 +1,6 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
 import {
@@ -11,7 +12,6 @@ import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { listUnreachableMembers } from '../read-access/section.ts'
 import { REVOKED_OWNER } from './schema.ts'
 

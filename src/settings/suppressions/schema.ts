@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { compileAddressGlob } from '../../base/text/net/typed-address.ts'
+import { isFullRegexMatch, validateRegex } from '../../base/text/parse/regex.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { checkNames } from '../../query/definitions/check-specs.ts'
-import { formatAge } from '../../text/format/duration.ts'
-import { toPrintable } from '../../text/format/table.ts'
-import { compileAddressGlob } from '../../text/net/typed-address.ts'
-import { isFullRegexMatch, validateRegex } from '../../text/parse/regex.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,

@@ -1,7 +1,7 @@
+import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import { THRESHOLD_EVENT_IDS } from './events.ts'
 import { addThresholdRoute, deleteThresholdRoute } from './routes.ts'
 

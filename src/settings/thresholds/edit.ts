@@ -1,8 +1,8 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { RouteInput } from '../../base/protocol/route.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { isNodePattern } from '../../text/net/node-selector.ts'
-import { approximateRegex } from '../../text/parse/glob-suggestions.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { isNodePattern } from '../../base/text/net/node-selector.ts'
+import { approximateRegex } from '../../base/text/parse/glob-suggestions.ts'
 import { type NamedSettingRecord, SETTING_NAME_PATTERN } from '../framework/named-setting.ts'
 import {
   explainUnsupportedEvent,

@@ -3,8 +3,8 @@ import {
   isLabelSelector,
   type LabeledNode,
   splitSelectorTerms,
-} from '../../text/net/node-selector.ts'
-import { compileGlob, isGlobPattern } from '../../text/parse/glob.ts'
+} from '../../base/text/net/node-selector.ts'
+import { compileGlob, isGlobPattern } from '../../base/text/parse/glob.ts'
 import { findThresholdEvent } from './events.ts'
 import type { Measurement } from './measurements.ts'
 import type { ThresholdRule } from './schema.ts'

@@ -1,7 +1,7 @@
+import { normalizeIp } from '../../base/text/net/ip.ts'
 import { builtinQueries } from '../../query/definitions/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
 import { INTENT_PROTOCOLS, type IntentRule } from '../intent/schema.ts'
 
 /**

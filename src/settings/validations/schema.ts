@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { formatDuration } from '../../base/text/format/duration.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { checkNames } from '../../query/definitions/check-specs.ts'
-import { formatDuration } from '../../text/format/duration.ts'
-import { toPrintable } from '../../text/format/table.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { strictMappingSchema } from '../../config/yaml-validation.ts'
-import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
+import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
+import { findPlaceholderType } from '../../base/grammar/placeholder-types.ts'
+import { formatDuration } from '../../base/text/format/duration.ts'
+import { parseDuration } from '../../base/text/parse/time.ts'
 import { checkNames, toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
-import { formatDuration } from '../../text/format/duration.ts'
-import { parseDuration } from '../../text/parse/time.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import {
   describeChoice,

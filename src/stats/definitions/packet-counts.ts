@@ -1,6 +1,6 @@
 /** The sample `packets`: what each port has sent and received, between instants that all nodes share. */
 
-import { isJsonObject } from '../../text/parse/json.ts'
+import { isJsonObject } from '../../base/text/parse/json.ts'
 
 /** Tick n is n times this long after the epoch, by the master's clock. */
 export const TICK_MS = 5000

@@ -10,7 +10,7 @@
  */
 
 import type { RawStreamEntry } from '../../base/protocol/batch.ts'
-import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
+import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
 import type { CounterValues } from './counter-increases.ts'
 import { type PacketSample, parsePacketReadings, READINGS_PER_SAMPLE, TICK_MS } from './packet-counts.ts'
 

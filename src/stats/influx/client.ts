@@ -1,6 +1,6 @@
-import { attempt } from '../../attempt.ts'
-import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
-import { readBodyText } from '../../platform/net/body.ts'
+import { attempt } from '../../base/attempt.ts'
+import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
+import { readBodyText } from '../../base/platform/net/body.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
 import { INFLUX_ADMIN_USER } from './names-and-ports.ts'
 

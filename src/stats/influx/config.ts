@@ -1,4 +1,4 @@
-import type { InstallPaths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './names-and-ports.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { replaceFile } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
-import { readVersionedFile } from '../../platform/versioned-files.ts'
+import { replaceFile } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { readVersionedFile } from '../../base/platform/versioned-files.ts'
 
 /** The socket of an InfluxDB and the file with its administrator's password. */
 export interface InfluxEndpoint {

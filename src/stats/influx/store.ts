@@ -1,4 +1,4 @@
-import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
+import { NewerFormatError, requireSupportedVersion } from '../../base/platform/storage-format.ts'
 import { INTERFACE_COUNTERS } from '../definitions/counter-increases.ts'
 import type { StatsStreamEntry } from '../definitions/samples.ts'
 import type { GaugeStore } from '../gauge-store.ts'

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
+import { listDirectory, openUntrustedFile, useAndClose } from '../../base/platform/files.ts'
 import type { DataDamage } from '../../cluster/definitions/data-version.ts'
-import { listDirectory, openUntrustedFile, useAndClose } from '../../platform/files.ts'
 import {
   AOF_MANIFEST,
   formatIncrementName,

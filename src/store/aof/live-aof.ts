@@ -1,9 +1,9 @@
 import { closeSync, existsSync, fdatasync, fstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { openUntrustedFile } from '../../base/platform/files.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import type { DataVersion } from '../../cluster/definitions/data-version.ts'
-import { openUntrustedFile } from '../../platform/files.ts'
-import { errorMessage } from '../../platform/log.ts'
 import { AofFlushError } from './flush-error.ts'
 import {
   AOF_MANIFEST,

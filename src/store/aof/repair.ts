@@ -11,8 +11,8 @@ import { rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { attempt } from '../../attempt.ts'
-import { commitTempFile, openUntrustedFile, replaceFile } from '../../platform/files.ts'
+import { attempt } from '../../base/attempt.ts'
+import { commitTempFile, openUntrustedFile, replaceFile } from '../../base/platform/files.ts'
 import { AOF_DIRECTORY, AOF_MANIFEST, formatAofManifest } from './format.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import { type ClusterSecrets, readAdminPassword } from '../../config/secrets.ts'
-import { readIfRegularFile } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { type ClusterSecrets, readAdminPassword } from '../../base/config/secrets.ts'
+import { readIfRegularFile } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
 

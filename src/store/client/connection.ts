@@ -1,9 +1,9 @@
 import { createConnection, type Socket } from 'node:net'
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { AbstractConnector, Redis } from 'ioredis'
-import { connectInVrf } from '../../platform/native/vrf.ts'
-import { connectTls } from '../../platform/net/tls-connect.ts'
-import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { connectInVrf } from '../../base/platform/native/vrf.ts'
+import { connectTls } from '../../base/platform/net/tls-connect.ts'
+import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 
 type RedisEndpoint = { readonly host: string; readonly port: number } | { readonly path: string }
 

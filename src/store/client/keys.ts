@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../../base/platform/storage-format.ts'
 
 /** A server's role as stored in Redis: `<role> <since>`. */
 export interface StoredServerRole {
@@ -23,7 +23,7 @@ export function requireSupportedStoreFormat(format: string | null | undefined): 
 
 /**
  * Builds the names of the Redis keys that readers use. lua/prelude.lua documents all keys and their contents.
- * @param prefix the cluster's secret key prefix (see config/secrets.ts)
+ * @param prefix the cluster's secret key prefix (see base/config/secrets.ts)
  */
 export function buildStoreKeys(prefix: string) {
   return {

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import type { ServiceSecrets } from '../../config/secrets.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import type { ServiceSecrets } from '../../base/config/secrets.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { connectRedis, retryOnDisconnect } from './connection.ts'
 import { NOTIFIER_USER, READER_USER } from './constants.ts'
 import { buildStoreKeys } from './keys.ts'
@@ -102,7 +102,7 @@ class ConnectAttempt {
 /** The socket, secrets and timeouts with which a service connects to the local Redis. */
 export interface LocalRedisOptions {
   readonly paths: Pick<InstallPaths, 'redisSocket'>
-  /** Returns the current secrets (see config/secrets.ts). */
+  /** Returns the current secrets (see base/config/secrets.ts). */
   readonly secrets: () => ServiceSecrets
   /** Timeouts, as in `RedisConnectOptions`. */
   readonly connectMs?: number

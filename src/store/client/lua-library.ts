@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
+import { CLOCK_SETTLE_MS } from '../../base/platform/clock.ts'
 import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
-import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import {
   isChoiceAlwaysMarked,

@@ -1,11 +1,11 @@
 import type { Redis } from 'ioredis'
 import { Decoder } from 'ioredis/built/resp/decoder.js'
-import { attempt } from '../../attempt.ts'
-import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
-import { FileWatcher } from '../../platform/daemon/file-watcher.ts'
-import { ChangeSignal, type Trigger } from '../../platform/daemon/trigger.ts'
-import type { Logger } from '../../platform/log.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
+import { attempt } from '../../base/attempt.ts'
+import { BackgroundLoop } from '../../base/platform/daemon/background-loop.ts'
+import { FileWatcher } from '../../base/platform/daemon/file-watcher.ts'
+import { ChangeSignal, type Trigger } from '../../base/platform/daemon/trigger.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import {
   createReaderConnection,
   type LocalRedisConnection,

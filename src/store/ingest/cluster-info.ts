@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { validateWithSchema } from '../../base/messages/schemas.ts'
 import { type LuaFunctionReply, luaFunctionReplySchema } from '../../base/protocol/redis-replies.ts'
-import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 
 /**

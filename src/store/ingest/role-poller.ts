@@ -1,6 +1,6 @@
 import { validateWithSchema } from '../../base/messages/schemas.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import { redisRoleReplySchema } from '../../base/protocol/redis-replies.ts'
-import { errorMessage } from '../../platform/log.ts'
 import { isAccessDenied } from '../client/connection.ts'
 import type { ServerConnectionPool } from './server-connections.ts'
 import type { ServerNameResolver } from './server-names.ts'

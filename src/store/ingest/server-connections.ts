@@ -1,5 +1,5 @@
-import { errorMessage } from '../../platform/log.ts'
-import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { errorMessage } from '../../base/platform/log.ts'
+import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import type { DialedConnection, RedisDialer } from './dial.ts'
 
 /** A client's connections to the servers' Redis and Sentinel: one per endpoint, opened on demand. */

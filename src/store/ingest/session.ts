@@ -8,11 +8,11 @@ import { explainWriteRejection, isMissingFunction } from '../../base/messages/wr
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../base/protocol/batch.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../base/protocol/redis-replies.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import type { DeviceAssignment } from '../../poller/definitions/poll-status.ts'
 import type { AgentReportedInfo } from '../../query/definitions/store-reader.ts'
 import type { SampleDocument } from '../../stats/definitions/samples.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
 import { MAX_REPLICA_LAG_S } from '../client/replication.ts'
 import {
   type ClusterInfo,

@@ -1,10 +1,10 @@
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import {
   ALERTS_DUTY,
   type DutyRecord,
   type DutyStatus,
   dutyRecordSchema,
 } from '../../detect/definitions/alerts/duties.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { RedisInfo } from '../client/redis-info.ts'
 

@@ -1,8 +1,8 @@
+import { copyText, memoizeOrderedText, memoizeText } from '../../base/text/text-cache.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { copyText, memoizeOrderedText, memoizeText } from '../../text/text-cache.ts'
 import { parseRow } from './stored-row.ts'
 
 type RowParser = (json: string) => Row | undefined

@@ -1,4 +1,4 @@
-import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
+import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 const DRIFT_STEP_MS = 60_000

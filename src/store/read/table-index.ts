@@ -1,6 +1,6 @@
+import { copyText, memoizeOrderedText } from '../../base/text/text-cache.ts'
 import type { RowGroup } from '../../query/definitions/store-reader.ts'
 import { type FieldValue, getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
-import { copyText, memoizeOrderedText } from '../../text/text-cache.ts'
 import { createRowParsers } from './row-cache.ts'
 import { parseRow } from './stored-row.ts'
 import { hashValue, type ValueHash, ValueSet } from './value-set.ts'

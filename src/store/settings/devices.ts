@@ -1,8 +1,8 @@
+import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { Credential } from '../../settings/devices/credential.ts'
 import { type Profiles, storedProfileSchema } from '../../settings/devices/profile.ts'
 import type { Device } from '../../settings/devices/schema.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 const parseRecords = <T extends { readonly name: string }>(texts: readonly string[]): T[] =>

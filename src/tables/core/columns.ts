@@ -1,4 +1,4 @@
-import { formatAge } from '../../text/format/duration.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import type { Column, FieldValue } from './table.ts'
 
 export const hostnameColumn: Column = { header: 'Hostname', cell: (stored) => stored.hostname }

@@ -1,5 +1,5 @@
-import { type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { compileAddressGlob, parseTypedMac, parseTypedPrefix } from '../../text/net/typed-address.ts'
+import { type IpPrefix, parsePrefix } from '../../base/text/net/ip.ts'
+import { compileAddressGlob, parseTypedMac, parseTypedPrefix } from '../../base/text/net/typed-address.ts'
 import type { QueryArguments, Table, TableQuerySpec } from './table.ts'
 
 /** The usage fragment for the arguments that every table query accepts. */

@@ -1,4 +1,4 @@
-import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { TableIndexSpec } from './table.ts'
 
 /** The same values recur on every host, and parsing one costs more than the rest of indexing its row. */

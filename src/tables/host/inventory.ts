@@ -1,4 +1,4 @@
-import { compileGlob } from '../../text/parse/glob.ts'
+import { compileGlob } from '../../base/text/parse/glob.ts'
 import { toColumns } from '../core/columns.ts'
 import { COMMON_QUERY_USAGE, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'

@@ -1,5 +1,5 @@
-import { formatAge } from '../../text/format/duration.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,

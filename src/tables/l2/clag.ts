@@ -1,5 +1,5 @@
-import { truncatePrintable } from '../../text/format/table.ts'
-import { subtractList } from '../../text/parse/subtract-list.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { subtractList } from '../../base/text/parse/subtract-list.ts'
 import { fieldColumn, hostnameColumn, toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,

@@ -1,4 +1,4 @@
-import { isInRanges } from '../../text/parse/number-ranges.ts'
+import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { fieldColumn, toColumns } from '../core/columns.ts'
 import { COMMON_QUERY_USAGE, parseVlanArgument } from '../core/filters.ts'
 import type { StoredRow, Table } from '../core/table.ts'

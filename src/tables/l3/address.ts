@@ -1,4 +1,4 @@
-import { containsSubnet, hasHostBits, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, hasHostBits, type IpPrefix, parsePrefix } from '../../base/text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import { COMMON_QUERY_USAGE, createNameFilter, parsePrefixArgument } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'

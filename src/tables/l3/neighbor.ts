@@ -1,4 +1,4 @@
-import { containsSubnet, formatIp, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, formatIp, parsePrefix } from '../../base/text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   COMMON_QUERY_USAGE,

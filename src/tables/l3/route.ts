@@ -1,4 +1,4 @@
-import { containsSubnet, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import { formatVrfSuffix } from '../core/event-builder.ts'
 import {

@@ -1,4 +1,4 @@
-import { truncatePrintable } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,

@@ -1,5 +1,5 @@
-import { truncatePrintable } from '../../text/format/table.ts'
-import { parseTypedHostIp } from '../../text/net/typed-address.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
+import { parseTypedHostIp } from '../../base/text/net/typed-address.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,

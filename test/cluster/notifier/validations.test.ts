@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import {
   type ScheduledValidation,
   type ValidationResult,

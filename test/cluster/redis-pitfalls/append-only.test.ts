@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { readFileIfExists } from '../../../src/platform/files.ts'
+import { readFileIfExists } from '../../../src/base/platform/files.ts'
 import { readSyncedPosition, SYNCED_POSITION_FILE } from '../../../src/store/aof/synced-position.ts'
 import { rig, useRigPerTest } from '../../support/failover-rig-hooks.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'

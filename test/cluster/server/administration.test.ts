@@ -2,9 +2,9 @@ import { rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
+import { readAdminPassword, readSecrets } from '../../../src/base/config/secrets.ts'
+import { readFileIfExists } from '../../../src/base/platform/files.ts'
 import { listBackups } from '../../../src/cluster/backup/files.ts'
-import { readAdminPassword, readSecrets } from '../../../src/config/secrets.ts'
-import { readFileIfExists } from '../../../src/platform/files.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,

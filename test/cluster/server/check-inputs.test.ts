@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
+import { createChildProcessSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
+import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

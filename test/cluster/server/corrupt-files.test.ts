@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync 
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
+import { listDirectory } from '../../../src/base/platform/files.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
-import { listDirectory } from '../../../src/platform/files.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../support/admin.ts'

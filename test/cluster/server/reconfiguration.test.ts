@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { readSecrets } from '../../../src/config/secrets.ts'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { tryLogins } from '../../support/cluster-key.ts'
 import { until } from '../../support/until.ts'

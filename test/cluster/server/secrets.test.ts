@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { readSecrets } from '../../../src/config/secrets.ts'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { TestCluster } from '../../support/cluster.ts'
 
 let cluster: TestCluster

@@ -2,6 +2,8 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
+import { readFileIfExists, replaceFile } from '../../../src/base/platform/files.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/base/platform/paths.ts'
 import { grantRenames } from '../../../src/cluster/hosts/renames.ts'
 import { Baseline, type Expectation } from '../../../src/network/expectations/baseline.ts'
 import {
@@ -12,8 +14,6 @@ import {
   toVtepSource,
 } from '../../../src/network/expectations/baseline-keys.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
-import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
-import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { applyBaselineEdit } from '../../../src/store/settings/baseline.ts'

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { BUNDLE_DIR } from '../../../src/platform/install-location.ts'
+import { BUNDLE_DIR } from '../../../src/base/platform/install-location.ts'
 
 /** Makes the loader save its cache without the time for a warm-up. */
 const WITHOUT_WAIT =

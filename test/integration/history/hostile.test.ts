@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { ClusterSecrets } from '../../../src/config/secrets.ts'
+import type { ClusterSecrets } from '../../../src/base/config/secrets.ts'
 import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
 import { PointInTimeReader } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'

@@ -10,6 +10,16 @@ import { readProberState } from '../../../src/agent/probe/state-file.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { Notifier } from '../../../src/app/notifier.ts'
+import {
+  deriveSecrets,
+  readAdminPassword,
+  readSecrets,
+  readServiceSecrets,
+  writeSecrets,
+} from '../../../src/base/config/secrets.ts'
+import { PinnedServerCertificates } from '../../../src/base/http/pinned-certificates.ts'
+import type { InstallPaths } from '../../../src/base/platform/paths.ts'
+import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/base/platform/storage-format.ts'
 import { parseStoredRowText } from '../../../src/base/protocol/batch.ts'
 import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import { parseIdentityFile } from '../../../src/cluster/backup/encryption.ts'
@@ -19,23 +29,13 @@ import { TempRedis } from '../../../src/cluster/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../src/cluster/pki/service-certificates.ts'
-import {
-  deriveSecrets,
-  readAdminPassword,
-  readSecrets,
-  readServiceSecrets,
-  writeSecrets,
-} from '../../../src/config/secrets.ts'
 import { applyIncrementalBackup } from '../../../src/history/backup/full-and-incremental.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
-import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { DeliveryRecordBuffer } from '../../../src/notifier/dispatch/delivery-record-buffer.ts'
 import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
 import { decideSyncAction } from '../../../src/notifier/store/settings-sync.ts'
-import type { InstallPaths } from '../../../src/platform/paths.ts'
-import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/storage-format.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'

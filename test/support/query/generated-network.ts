@@ -1,6 +1,6 @@
 import { Random } from '../../../lab/faults/random.ts'
+import { formatIp, parsePrefix, toNetworkAddress } from '../../../src/base/text/net/ip.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { formatIp, parsePrefix, toNetworkAddress } from '../../../src/text/net/ip.ts'
 import { selectCases } from '../thorough.ts'
 import { FakeNetwork } from './fake-network.ts'
 

@@ -5,8 +5,8 @@
 import { createInterface } from 'node:readline'
 import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { Prober } from '../../../src/agent/probe/prober.ts'
+import { createLog } from '../../../src/base/platform/log.ts'
 import { linuxTables } from '../../../src/collect/linux/index.ts'
-import { createLog } from '../../../src/platform/log.ts'
 
 const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)
 const log = createLog('prober', 'error')

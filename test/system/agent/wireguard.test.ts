@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { expect, it, onTestFinished } from 'vitest'
+import { findExecutable } from '../../../src/base/platform/native/spawn.ts'
 import { createLinuxWireguardTable } from '../../../src/collect/linux/l3/wireguard.ts'
-import { findExecutable } from '../../../src/platform/native/spawn.ts'
 import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
 import { skip } from '../../setup/skip.ts'
 

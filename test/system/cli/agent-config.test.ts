@@ -1,10 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { createSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
+import { replaceFile } from '../../../src/base/platform/files.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/base/platform/paths.ts'
 import type { AgentStatusFile } from '../../../src/base/protocol/local-api.ts'
-import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
-import { replaceFile } from '../../../src/platform/files.ts'
-import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { TestCheckout } from '../../support/cli/program.ts'
 
 let checkout: TestCheckout

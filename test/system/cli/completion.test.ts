@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import type { QueryRequest } from '../../../src/base/protocol/local-api.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
 import { COMPLETION_QUERY } from '../../../src/query/definitions/specs.ts'
 import { FakeDaemon } from '../../support/cli/daemon.ts'
 import { TestCheckout } from '../../support/cli/program.ts'

@@ -127,7 +127,7 @@ function createUserDirectory(name: string): string {
 const runToEnd = (argv: readonly string[]) => spawnCommand(argv, process.env).done
 
 test('the tarball contains the programs and their licenses, and depends on the packages that they load', () => {
-  const programs = globSync('*.ts', { cwd: join(checkout, 'src/cmd') }).map((file) =>
+  const programs = globSync('*.ts', { cwd: join(checkout, 'src/app/main') }).map((file) =>
     file === 'netq.ts' ? 'dist/netq.cjs' : `dist/${file.replace(/\.ts$/, '.js')}`,
   )
   expect(packedFiles).toEqual(

@@ -19,7 +19,7 @@ import {
 } from '../../../lab/cluster/sites.ts'
 import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { removeFolder, runCleanups } from '../../../lab/util/cleanup.ts'
-import { writeNodeApiToken } from '../../../src/config/node-api-token.ts'
+import { writeNodeApiToken } from '../../../src/base/config/node-api-token.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { toConsoleUrl } from '../../support/console.ts'
 import { type NetworkAgents, startNetworkAgents } from '../../support/network-agents.ts'

@@ -1,7 +1,7 @@
 import { rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { createLog } from '../../../src/platform/log.ts'
+import { createLog } from '../../../src/base/platform/log.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../../src/stats/influx/names-and-ports.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'

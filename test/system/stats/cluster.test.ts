@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { InfluxClient } from '../../../src/stats/influx/client.ts'
 import { toInfluxEndpoint } from '../../../src/stats/influx/credentials.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'

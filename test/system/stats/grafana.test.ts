@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { createLog } from '../../../src/platform/log.ts'
+import { createLog } from '../../../src/base/platform/log.ts'
 import { INTERFACE_COUNTERS } from '../../../src/stats/definitions/counter-increases.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'

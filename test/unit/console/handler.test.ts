@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { type ConsoleHandlerDeps, createConsoleListener } from '../../../src/console/handler.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
 
 const alice = async () => ({ user: 'alice', administers: false })
 

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { createLog } from '../../../src/base/platform/log.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
-import { createLog } from '../../../src/platform/log.ts'
 
 let root: string
 let server: ReturnType<typeof createServer>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { HostResolver } from '../../../src/base/text/net/neighbor-identity.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { HostResolver } from '../../../src/text/net/neighbor-identity.ts'
 import { listFindings } from '../../support/query/check-findings.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'
 

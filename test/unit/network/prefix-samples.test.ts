@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { SortedPrefixes } from '../../../src/network/expectations/intent/prefix-samples.ts'
 import {
   containsSubnet,
   formatIp,
   type IpPrefix,
   parsePrefix,
   toNetworkAddress,
-} from '../../../src/text/net/ip.ts'
+} from '../../../src/base/text/net/ip.ts'
+import { SortedPrefixes } from '../../../src/network/expectations/intent/prefix-samples.ts'
 
 it('samples each longest match within a prefix once, at its lowest address', () => {
   const whole = parsePrefix('10.0.0.32/27')!

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { createLog } from '../../../src/base/platform/log.ts'
+import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { CheckScheduler, type CheckSchedulerStores } from '../../../src/notifier/check-scheduler.ts'
-import { createLog } from '../../../src/platform/log.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** Fakes the store of a master that has been writable since the given time and has no results yet. */
 function fakeConnections(writableSince: number, written: unknown[]): CheckSchedulerStores {

@@ -74,7 +74,7 @@ const allowedImports: Record<string, readonly string[]> = {
     'text',
   ],
   'src/notifier': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
-  'src/container': ['http', 'contracts', 'config', 'platform', 'text'],
+  'src/app/container': ['http', 'contracts', 'config', 'platform', 'text'],
   'src/cluster/support': ['contracts', 'http', 'store', 'config', 'platform'],
   'src/stats': ['http', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/history': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
@@ -121,20 +121,20 @@ const allowedImports: Record<string, readonly string[]> = {
     'text',
   ],
   'src/console': ['cli', 'http', 'contracts', 'platform', 'text'],
-  'src/mcp': ['cli', 'grammar', 'tables', 'contracts', 'platform', 'text'],
+  'src/cli/mcp': ['cli', 'grammar', 'tables', 'contracts', 'platform', 'text'],
   'src/cli': ['settings/cli', 'grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
   'src/store': ['contracts', 'tables', 'config', 'platform', 'text'],
-  'src/http': ['contracts', 'platform', 'text'],
-  'src/config': ['platform', 'text'],
+  'src/base/http': ['contracts', 'platform', 'text'],
+  'src/base/config': ['platform', 'text'],
   'src/contracts': ['tables', 'text'],
-  'src/grammar': ['tables', 'text'],
+  'src/base/grammar': ['tables', 'text'],
   'src/tables': ['text'],
-  'src/platform': ['text'],
-  'src/text': [],
+  'src/base/platform': ['text'],
+  'src/base/text': [],
   // The browser can use only code that needs neither Node nor Redis.
   web: ['contracts', 'text'],
 }
-const wiring = ['src/cmd', 'src/app', 'lab']
+const wiring = ['src/app/main', 'src/app', 'lab']
 
 interface Import {
   readonly from: string
@@ -275,9 +275,10 @@ describe('single responsibility', () => {
     expect(outside.map(({ where }) => where)).toEqual([])
   })
 
-  it('src/cmd only starts what src/app defines', () => {
+  it('src/app/main only starts what src/app defines', () => {
     const long = files.filter(
-      (file) => file.startsWith('src/cmd/') && readFileSync(join(root, file), 'utf8').split('\n').length > 20,
+      (file) =>
+        file.startsWith('src/app/main/') && readFileSync(join(root, file), 'utf8').split('\n').length > 20,
     )
     expect(long).toEqual([])
   })
@@ -311,7 +312,7 @@ describe('the layer rules', () => {
   })
 
   it('allow downward imports', () => {
-    expect(upward('src/cmd/netq.ts', `import { x } from '../cli/x.ts'`)).toBe(false)
+    expect(upward('src/app/main/netq.ts', `import { x } from '../cli/x.ts'`)).toBe(false)
     expect(upward('src/agent/a.ts', `import { x } from '../store/x.ts'`)).toBe(false)
     expect(upward('src/platform/a.ts', `import type { Row } from '../tables/table.ts'`)).toBe(false)
     expect(upward('src/text/a.ts', `import { x } from '../x.ts'`)).toBe(false)

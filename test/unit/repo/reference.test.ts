@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { assignToSections, requireDescriptions } from '../../../scripts/docs/markdown.ts'
 import { GENERATED_PAGES } from '../../../scripts/docs/pages.ts'
-import { readNetqConfig } from '../../../src/config/netq-yml.ts'
+import { readNetqConfig } from '../../../src/base/config/netq-yml.ts'
+import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
 import { listCodeBlocks, readRepoFile } from '../../support/markdown.ts'
 
 describe('the generated reference', () => {

@@ -6,7 +6,7 @@ import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
 import { tables } from '../../../src/tables/index.ts'
 
-// If a new keyword breaks an abbreviation, add the keyword to src/grammar/abbreviations.ts.
+// If a new keyword breaks an abbreviation, add the keyword to src/base/grammar/abbreviations.ts.
 it('a released abbreviation keeps its meaning', () => {
   const commands = buildCommands(tables)
   const read = (line: string) => {

@@ -1,3 +1,4 @@
+import type { GrammarNode } from '../../../src/base/grammar/grammar.ts'
 import { EXIT_STATUS } from '../../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
@@ -5,7 +6,6 @@ import { getCommandGrammar } from '../../../src/cli/core/command.ts'
 import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/cluster/definitions/health.ts'
-import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = [

@@ -21,7 +21,7 @@ const DIFF_TABLE_POSITION = /^(x1 )?diff 1h (1h )?_( exclude x1| aging| json)*$/
 
 /**
  * The conflicts of each release, in which the later one holds. docs/upgrade.md has them too. For any other
- * difference, add the new keyword to src/grammar/abbreviations.ts or late-keywords.ts.
+ * difference, add the new keyword to src/base/grammar/abbreviations.ts or late-keywords.ts.
  */
 const CONFLICTS: Record<string, readonly Conflict[]> = {
   '0.1.0-first': [

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import {
   ensureSecrets,
   readAdminPassword,
   readServiceSecrets,
   repairSecrets,
-} from '../../../src/config/secrets.ts'
+} from '../../../src/base/config/secrets.ts'
+import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import {
   createLog,
   createRootWith,

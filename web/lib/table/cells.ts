@@ -1,4 +1,4 @@
-import { formatAge } from '../../../src/text/format/duration.ts'
+import { formatAge } from '../../../src/base/text/format/duration.ts'
 import { getDisplayValue } from '../display-value.ts'
 import { type ApiRow, type FieldSchema, type FieldSchemas, HOST_FIELDS, isEmptyValue } from './columns.ts'
 import { humanizeField } from './labels.ts'

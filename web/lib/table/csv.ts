@@ -1,7 +1,7 @@
 /** The CSV export. Scripts read it, so its heads, their order and its values do not follow the screen. */
 
-import { formatCsv } from '../../../src/text/format/csv.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatCsv } from '../../../src/base/text/format/csv.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { type ApiRow, type FieldSchemas, isTimestampField } from './columns.ts'
 
 const LEADING_FIELDS = ['hostname', 'state']

@@ -1,11 +1,11 @@
-import type { FieldFormat } from '../../../src/tables/core/table.ts'
-import { formatAge, formatDuration } from '../../../src/text/format/duration.ts'
+import { formatAge, formatDuration } from '../../../src/base/text/format/duration.ts'
 import {
   formatBytes,
   formatMeasurement,
   formatPortSpeed,
   formatSiUnits,
-} from '../../../src/text/format/units.ts'
+} from '../../../src/base/text/format/units.ts'
+import type { FieldFormat } from '../../../src/tables/core/table.ts'
 import { type ApiRow, type FieldSchema, isEmptyValue, isTimestampField } from './columns.ts'
 import { humanizeField } from './labels.ts'
 import { isSilentAgent } from './status.ts'

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import {
   type AlertsResponse,
   type ApiAlert,
@@ -11,7 +12,6 @@ import {
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { formatWaits } from '../../../src/detect/definitions/alerts/waits.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'

@@ -1,5 +1,5 @@
+import { formatAge } from '../../../src/base/text/format/duration.ts'
 import { type ApiAlert, isOpen, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { useReferenceTime } from '../../lib/time.ts'

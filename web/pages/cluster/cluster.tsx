@@ -1,13 +1,13 @@
 import { useRef, useState } from 'preact/hooks'
+import { formatAge } from '../../../src/base/text/format/duration.ts'
+import { formatBytes } from '../../../src/base/text/format/units.ts'
+import { formatEndpoint } from '../../../src/base/text/net/endpoint.ts'
 import type {
   ConsoleClusterStatus,
   ConsoleServerStatus,
 } from '../../../src/console/definitions/console-api.ts'
 import { type AdminAction, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
-import { formatBytes } from '../../../src/text/format/units.ts'
-import { formatEndpoint } from '../../../src/text/net/endpoint.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import {

@@ -1,7 +1,7 @@
 import { useCallback } from 'preact/hooks'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import type { ConsoleMasterChanges } from '../../../src/console/definitions/console-api.ts'
 import { consoleMasterChangesRoute } from '../../../src/console/definitions/routes.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { type PollState, usePolling } from '../../lib/api.ts'

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
-import { formatDuration } from '../../../src/text/format/duration.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatDuration } from '../../../src/base/text/format/duration.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, PageLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'

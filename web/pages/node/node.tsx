@@ -1,5 +1,5 @@
+import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
 import { isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { NodeSilences } from '../../components/node-silences.tsx'

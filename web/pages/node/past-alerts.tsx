@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import {
   type AlertsResponse,
   involvesHost,
   isOpen,
   listDoubts,
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'
 import { AlertList } from '../alerts/alert-list.tsx'

@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 
 type Row = Readonly<Record<string, unknown>>
 
@@ -65,7 +65,7 @@ function findManagementPorts(names: readonly string[], { links, addresses, serve
   return found && found.length < names.length ? found : []
 }
 
-/** src/text/net/ip.ts needs Node's modules. */
+/** src/base/text/net/ip.ts needs Node's modules. */
 function isInSubnet(address: string, subnet: string): boolean {
   const [network = '', length] = subnet.split('/')
   const bits = toBits(address)

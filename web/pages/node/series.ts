@@ -1,4 +1,4 @@
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 
 type Row = Readonly<Record<string, unknown>>
 

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { formatBytes } from '../../../src/text/format/units.ts'
+import { formatBytes } from '../../../src/base/text/format/units.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import type { PollState } from '../../lib/api.ts'
 import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-rows.ts'

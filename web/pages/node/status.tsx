@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { formatAge } from '../../../src/base/text/format/duration.ts'
 import {
   involvesHost,
   isFullyEvaluated,
@@ -7,7 +8,6 @@ import {
   listDoubts,
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'

@@ -1,4 +1,4 @@
-import { formatSiUnits } from '../../../src/text/format/units.ts'
+import { formatSiUnits } from '../../../src/base/text/format/units.ts'
 
 export interface ChartUnit {
   format(value: number): string

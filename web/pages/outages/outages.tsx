@@ -1,3 +1,5 @@
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
+import { DURATION_EXAMPLES } from '../../../src/base/text/parse/time.ts'
 import {
   formatAffected,
   formatGapNodes,
@@ -5,8 +7,6 @@ import {
   formatStart,
 } from '../../../src/detect/definitions/outages/outage-text.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
-import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { Select } from '../../components/select.tsx'

@@ -1,5 +1,5 @@
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
-import { normalizeHostname } from '../../../src/text/net/hostname.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
+import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
 import { describeCabling, linkPeer } from './attachment.ts'
 import { describeAddress, toAddressEvidence } from './find-address.ts'
 import {

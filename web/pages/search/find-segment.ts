@@ -1,4 +1,4 @@
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import {
   type Finding,
   linkHost,

@@ -1,12 +1,12 @@
-import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
-import { normalizeHostname } from '../../../src/text/net/hostname.ts'
+import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
+import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
 import {
   clearHostBits,
   explainInvalidIp,
   parseTypedIp,
   parseTypedMac,
-} from '../../../src/text/net/typed-address.ts'
-import { compileGlob } from '../../../src/text/parse/glob.ts'
+} from '../../../src/base/text/net/typed-address.ts'
+import { compileGlob } from '../../../src/base/text/parse/glob.ts'
 
 /** A search in canonical form. A `name` is a host or an interface, and a `number` a VNI or a VLAN. */
 export type SearchQuery =

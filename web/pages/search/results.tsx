@@ -1,6 +1,6 @@
 import { type ComponentChildren, createContext } from 'preact'
 import { useContext, useState } from 'preact/hooks'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'

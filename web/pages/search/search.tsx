@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { fetchConsoleJson, useFetch } from '../../lib/api.ts'

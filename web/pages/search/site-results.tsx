@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'

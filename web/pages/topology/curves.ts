@@ -1,4 +1,4 @@
-import type { HostPair } from '../../../src/text/net/neighbor-map.ts'
+import type { HostPair } from '../../../src/base/text/net/neighbor-map.ts'
 import { NODE_HEIGHT_PX, type Point, type TopologyLayout } from './layout.ts'
 
 /** Lines leave a node this far apart, if it is wide enough. */

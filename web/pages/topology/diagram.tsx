@@ -1,6 +1,6 @@
 import { useMemo, useRef, useState } from 'preact/hooks'
+import { formatLabels } from '../../../src/base/text/net/labels.ts'
 import type { DeviceState } from '../../../src/poller/definitions/device-state.ts'
-import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { labelSilencedNodes, useSilences } from '../../lib/use-silences.ts'

@@ -1,3 +1,5 @@
+import type { HostPair } from '../../../src/base/text/net/neighbor-map.ts'
+import { bindNodeMatcher, isLabelSelector } from '../../../src/base/text/net/node-selector.ts'
 import {
   type FullTopology,
   findWorstState,
@@ -5,8 +7,6 @@ import {
   type TopologyLink,
   type TopologyNode,
 } from '../../../src/query/definitions/topology.ts'
-import type { HostPair } from '../../../src/text/net/neighbor-map.ts'
-import { bindNodeMatcher, isLabelSelector } from '../../../src/text/net/node-selector.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'
 
 export interface MapNode extends Omit<TopologyNode, 'agentStatus'> {

@@ -1,6 +1,6 @@
-import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
-import type { Labels } from '../../../src/text/net/labels.ts'
-import { buildNeighborMap, type HostPair } from '../../../src/text/net/neighbor-map.ts'
+import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
+import type { Labels } from '../../../src/base/text/net/labels.ts'
+import { buildNeighborMap, type HostPair } from '../../../src/base/text/net/neighbor-map.ts'
 
 /** Must match topology.css. */
 export const NODE_HEIGHT_PX = 32

@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
+import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import { rankLinkState, type TopologyLink } from '../../../src/query/definitions/topology.ts'
-import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'

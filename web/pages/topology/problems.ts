@@ -1,3 +1,4 @@
+import { formatSiUnits } from '../../../src/base/text/format/units.ts'
 import {
   type FullTopology,
   type LinkState,
@@ -6,7 +7,6 @@ import {
   type TopologyLink,
   type TopologyProblem,
 } from '../../../src/query/definitions/topology.ts'
-import { formatSiUnits } from '../../../src/text/format/units.ts'
 
 export const LINK_STATE_LABELS: Readonly<Record<LinkState, string>> = {
   up: 'up',

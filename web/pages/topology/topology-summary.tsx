@@ -1,10 +1,10 @@
 import { useRef } from 'preact/hooks'
+import { formatAge } from '../../../src/base/text/format/duration.ts'
 import {
   NODE_LEVELS,
   type NodeGroup,
   type SummarizedTopology,
 } from '../../../src/query/definitions/topology.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { useElementWidth } from '../../lib/use-width.ts'

@@ -1,5 +1,5 @@
+import { formatAge } from '../../../src/base/text/format/duration.ts'
 import type { LossyPath, SummarizedTopology, TopologyLink } from '../../../src/query/definitions/topology.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import {
   LoadingIndicator,
   PageLink,

@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import {
   findUnreachedHost,
   formatPortErrors,

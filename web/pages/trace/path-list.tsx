@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { StatusBadge } from '../../components/common.tsx'
 import { getStopReason, type TracedPath, type TraceHopJson, toStopLevel } from './trace-result.ts'
 

@@ -1,7 +1,7 @@
 /** The JSON of `netq trace`, and what the console concludes from it as a whole. */
 
-import { formatAge } from '../../../src/text/format/duration.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { formatAge } from '../../../src/base/text/format/duration.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 
 export type PathVerdict = 'delivered' | 'dropped' | 'unknown'
 

@@ -1,5 +1,5 @@
+import { parseTypedMac } from '../../../src/base/text/net/typed-address.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
 import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'

@@ -1,6 +1,6 @@
 /** The JSON of `netq check <name> explain`. Times are epoch seconds. */
 
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import type { ApiResponse, ApiRow } from '../../lib/api-rows.ts'
 import type { CheckCounts, Verdict } from './verdicts.ts'
 

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import type { AlertsResponse } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'

@@ -1,6 +1,6 @@
+import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
 import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../console/definitions/console-api.ts'
 import type { SsoOptions } from '../../../settings/sso/schema.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
 
 /** Lists where the provider may send a browser. No request adds to this list, whatever its Host header. */
 export function listRedirectUris({ urls }: SsoOptions, servers: readonly string[]): string[] {

@@ -1,6 +1,6 @@
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup-layout.ts'
 import { listBackups } from '../../backup/files.ts'
 import { triggerBackup } from '../../backup/trigger-and-monitor.ts'

@@ -1,6 +1,6 @@
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
-import { errorMessage } from '../../../platform/log.ts'
+import { errorMessage } from '../../../base/platform/log.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { isRestoreDurable } from '../../control/decide/restore.ts'
 import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'

@@ -5,10 +5,10 @@ import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timi
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import { isRecent } from '../../../base/protocol/recency.ts'
 import type { RequestFlags, RouteInput } from '../../../base/protocol/route.ts'
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import { bindNodeMatcher, selectsSeveral } from '../../../base/text/net/node-selector.ts'
 import type { AgentRecord, AgentReportedInfo } from '../../../query/definitions/store-reader.ts'
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,

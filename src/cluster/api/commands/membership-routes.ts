@@ -1,8 +1,8 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
+import { validateServerList } from '../../../base/config/server-list-validation.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { validateServerList } from '../../../config/server-list-validation.ts'
-import type { Logger } from '../../../platform/log.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+import type { Logger } from '../../../base/platform/log.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import {
   addServersRoute,
   cancelChangesRoute,

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { relayHistoryRoute, relayStatsRoute } from '../../../query/definitions/relay-routes.ts'
 import { flushMajorityRoute, otherServersRoute } from '../../definitions/routes.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'

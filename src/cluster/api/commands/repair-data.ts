@@ -1,7 +1,7 @@
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
+import { errorMessage } from '../../../base/platform/log.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
-import { errorMessage } from '../../../platform/log.ts'
 import { collectMemberReports } from '../../control/decide/cluster-facts.ts'
 import { findRepairSource } from '../../control/decide/damaged-data.ts'
 import { formatDeniedFile } from '../../definitions/data-version.ts'

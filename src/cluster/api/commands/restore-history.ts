@@ -1,11 +1,11 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { callRoute } from '../../../base/http/client/call-route.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { type HistoryStats, historyStatsSchema } from '../../../history/definitions/history-stats.ts'
 import { historyStatsRoute } from '../../../history/definitions/routes.ts'
-import { callRoute } from '../../../http/client/call-route.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'
 import {
   findHistoryBackups,

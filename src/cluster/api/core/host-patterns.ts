@@ -1,9 +1,9 @@
 import type { CommandResult } from '../../../base/messages/command-results.ts'
 import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
+import { isLabelSelector } from '../../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../../query/definitions/store-reader.ts'
 import { describeSelectors, requireValidSelector } from '../../../settings/labels/selectors.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
-import { isLabelSelector } from '../../../text/net/node-selector.ts'
 import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'
 import { requireProtocol } from './require-protocol.ts'
 

@@ -1,10 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { DOWNLOAD_PATH } from '../../../access/definitions/node-setup.ts'
+import { readFileIfExists, readIfRegularFile } from '../../../base/platform/files.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
+import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
 import { CONSOLE_PORT } from '../../../console/definitions/console-api.ts'
-import { readFileIfExists, readIfRegularFile } from '../../../platform/files.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { VERSION } from '../../../version.ts'
 
 /** A script of netq-downloads, and what a line needs to verify it. */
@@ -39,7 +39,7 @@ export function formatPastedLine(
   return `(${steps.join(' && ')})`
 }
 
-/** In curl's format, for the certificate that http/https-certificates.ts selects on the console's port. */
+/** In curl's format, for the certificate that base/http/https-certificates.ts selects on the console's port. */
 function readConsoleKeyPin(paths: InstallPaths): string {
   const [pem = ''] = [paths.installedCertificate, paths.generatedCertificate, paths.httpsCertificate].flatMap(
     (path) => readIfRegularFile(path) ?? [],

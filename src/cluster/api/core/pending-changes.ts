@@ -1,6 +1,6 @@
 import { type WaitReason, waitReasons } from '../../../base/messages/change-blockers.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { toPrintable } from '../../../text/format/table.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { toPrintable } from '../../../base/text/format/table.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
 

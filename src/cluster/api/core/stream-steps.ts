@@ -1,22 +1,22 @@
 import { PassThrough } from 'node:stream'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { noteProgressStep } from '../../../access/audit/response-outcome.ts'
+import type { RouteRequest } from '../../../base/http/serve-route.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../../base/http/unexpected-error.ts'
 import { formatJsonExitLine } from '../../../base/messages/command-results.ts'
 import { ApiError } from '../../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
 import { explainWriteRejection } from '../../../base/messages/write-errors.ts'
+import { errorMessage, type Logger } from '../../../base/platform/log.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   type JsonFlagRequest,
 } from '../../../base/protocol/local-api.ts'
 import type { AdminRoute, RequestFlags } from '../../../base/protocol/route.ts'
-import type { RouteRequest } from '../../../http/serve-route.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../../http/unexpected-error.ts'
-import { errorMessage, type Logger } from '../../../platform/log.ts'
-import { toSafeJson } from '../../../text/format/json.ts'
+import { toSafeJson } from '../../../base/text/format/json.ts'
 import type { ClientConnectedCheck } from './deps.ts'
 
 /** Runs a command that reports its steps, and resolves to its exit status. */

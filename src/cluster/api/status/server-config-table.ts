@@ -1,6 +1,6 @@
 import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
 import { type UnreachableReason, unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
-import { formatTable } from '../../../text/format/table.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 
 /** One row of `netq config ts show server config`: a server's desired and actual state. */

@@ -1,15 +1,15 @@
-import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
-import { createKeyring, type Keyring, readKeyring, writeKeyring } from '../../../config/keyring.ts'
+import { createKeyring, type Keyring, readKeyring, writeKeyring } from '../../../base/config/keyring.ts'
 import {
   type ClusterSecrets,
   deriveSecrets,
   ensureSecrets,
   writeSecrets,
   writeServiceSecrets,
-} from '../../../config/secrets.ts'
-import { quarantineFile } from '../../../platform/files.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+} from '../../../base/config/secrets.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { quarantineFile } from '../../../base/platform/files.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
+import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import type { SharedKeys } from '../../definitions/peer.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
 

@@ -1,7 +1,7 @@
-import type { ClusterSecrets } from '../../../config/secrets.ts'
-import type { Logger } from '../../../platform/log.ts'
-import type { ServerAddresses } from '../../../platform/net/server-addresses.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
+import type { ClusterSecrets } from '../../../base/config/secrets.ts'
+import type { Logger } from '../../../base/platform/log.ts'
+import type { ServerAddresses } from '../../../base/platform/net/server-addresses.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { ControlEnvironment } from '../environment.ts'
 

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { KeyHolder, Keyring, KeyringEntry } from '../../../config/keyring.ts'
+import type { KeyHolder, Keyring, KeyringEntry } from '../../../base/config/keyring.ts'
 import { type ClusterKeyReport, type KeyIdentity, MAX_KEY_HOLDERS } from '../../definitions/cluster-key.ts'
 import type { SharedKeyring } from '../../definitions/peer.ts'
 

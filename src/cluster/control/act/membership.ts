@@ -1,10 +1,10 @@
+import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import type { ClusterMembership } from '../../definitions/server-report.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'

@@ -1,4 +1,4 @@
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 import type { RedisConfigParams } from '../../redis/config.ts'
 import { AOF_PROBLEM_TEXTS, type AofProblem } from '../../redis/data-directory.ts'
 import { collectReports, findMasterReport } from '../decide/cluster-facts.ts'

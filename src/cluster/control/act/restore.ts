@@ -1,5 +1,5 @@
 import { AGENT_USER_PREFIX } from '../../../access/definitions/agent-login.ts'
-import { errorMessage } from '../../../platform/log.ts'
+import { errorMessage } from '../../../base/platform/log.ts'
 import { listClients } from '../../../store/client/client-list.ts'
 import { POLLER_USER } from '../../../store/client/constants.ts'
 import type { PreRestoreArchiveStatus } from '../../definitions/server-report.ts'

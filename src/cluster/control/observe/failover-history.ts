@@ -3,9 +3,9 @@ import { parseMasterChangeCause } from '../../../base/messages/failover-causes.t
 import { getEntryTime, parseLogEntry, type RawStreamEntry } from '../../../base/protocol/batch.ts'
 import { parseEntryTime } from '../../../base/protocol/entry-id.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
+import { type FailoverWriteGap, formatWriteGap } from '../../../base/text/format/failover-write-gap.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
-import { type FailoverWriteGap, formatWriteGap } from '../../../text/format/failover-write-gap.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import { parseFieldPairs } from '../../redis/admin-connections.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../platform/clock.ts'
+import type { Clock } from '../../../base/platform/clock.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import type { BlockedPath, PathProblem } from '../../definitions/blocked-paths.ts'
 import { PEER_PORT } from '../../definitions/peer.ts'

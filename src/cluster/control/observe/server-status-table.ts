@@ -5,10 +5,10 @@ import {
   toStatusSeverity,
 } from '../../../base/messages/server-status.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
 import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import type { BlockedPath } from '../../definitions/blocked-paths.ts'
 import { formatEngine, isSyncCompatible, type StoreEngine } from '../../definitions/engine.ts'
 import type { PeerPollResult, RedisReport, ServerReport } from '../../definitions/server-report.ts'

@@ -1,5 +1,5 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import type { JsonObject } from '../../../tables/core/source-definitions.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 
 /** These getters treat a field of the wrong type as missing, and skip array elements of the wrong type. */
 export function getString(item: JsonObject, field: string): string | undefined {

@@ -1,9 +1,9 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   formatTableSource,
   type JsonObject,
   type TableSource,
 } from '../../../tables/core/source-definitions.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { getString } from './json-getters.ts'
 import { parseLenientJson } from './lenient-json.ts'
 import { parseEachEntry } from './skipped-entries.ts'

@@ -1,3 +1,4 @@
+import { compareStrings } from '../../../base/text/format/natural-sort.ts'
 import type {
   JsonObject,
   KernelEvent,
@@ -5,7 +6,6 @@ import type {
   TableSource,
 } from '../../../tables/core/source-definitions.ts'
 import type { Row, Table } from '../../../tables/core/table.ts'
-import { compareStrings } from '../../../text/format/natural-sort.ts'
 import { parseJsonObjects } from './json.ts'
 
 type SourceOutputs = readonly (string | undefined)[]

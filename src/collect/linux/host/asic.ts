@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 
 /** A switch ASIC. Unknown properties are omitted. */
 export interface Asic {

@@ -1,3 +1,4 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   type JsonObject,
   POLL_EVERY_OTHER_CYCLE,
@@ -10,7 +11,6 @@ import {
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../../tables/host/docker.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'

@@ -1,3 +1,4 @@
+import { compareStrings } from '../../../base/text/format/natural-sort.ts'
 import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import {
@@ -11,7 +12,6 @@ import {
   type SensorReading,
 } from '../../../tables/host/sensor-devices.ts'
 import { sensorsTable } from '../../../tables/host/sensors.ts'
-import { compareStrings } from '../../../text/format/natural-sort.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'

@@ -1,3 +1,4 @@
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import {
   defineScriptSource,
   type JsonObject,
@@ -5,7 +6,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { stpTable } from '../../../tables/l2/stp.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'

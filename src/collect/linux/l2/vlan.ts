@@ -1,6 +1,6 @@
+import { mergeVlanRanges } from '../../../base/text/parse/number-ranges.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { vlanTable } from '../../../tables/l2/vlan.ts'
-import { mergeVlanRanges } from '../../../text/parse/number-ranges.ts'
 import { getNumber } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'

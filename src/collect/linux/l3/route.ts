@@ -1,3 +1,4 @@
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import type {
   JsonObject,
   KernelEvent,
@@ -6,7 +7,6 @@ import type {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../../tables/l3/route.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
 import { interfaceSource, parseInterfaces } from '../link/interface-source.ts'

@@ -1,7 +1,7 @@
+import { parsePrefix } from '../../../base/text/net/ip.ts'
 import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { IP_TUNNEL_KINDS, tunnelTable } from '../../../tables/l3/tunnel.ts'
-import { parsePrefix } from '../../../text/net/ip.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'

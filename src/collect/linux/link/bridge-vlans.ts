@@ -1,5 +1,5 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { defineExecSource, type JsonObject } from '../../../tables/core/source-definitions.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 

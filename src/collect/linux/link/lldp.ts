@@ -1,3 +1,4 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   defineScriptSource,
   type JsonObject,
@@ -5,7 +6,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'

@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../../../base/text/parse/json.ts'
 import {
   defineScriptSource,
   type ExecSource,
@@ -5,7 +6,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { isLacpInSync } from '../../../tables/link/lacp.ts'
-import { parseJsonObject } from '../../../text/parse/json.ts'
 import { getNumber, getObject, getString } from '../core/json-getters.ts'
 import type { LinuxLink } from './interface-source.ts'
 

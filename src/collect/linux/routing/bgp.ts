@@ -1,3 +1,4 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
 import {
   defineVtySource,
@@ -14,7 +15,6 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../../tables/routing/bgp.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectValuedEntries, getString } from '../core/json-getters.ts'

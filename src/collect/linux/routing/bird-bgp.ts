@@ -1,3 +1,4 @@
+import { containsSubnet, parsePrefix } from '../../../base/text/net/ip.ts'
 import {
   type BirdSource,
   defineBirdSource,
@@ -5,7 +6,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { BGP_PFX_RX_FAMILIES, BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
-import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import { type BirdResponse, splitBirdResponses } from '../core/bird.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { matchInteger } from '../core/text-fields.ts'

@@ -1,3 +1,5 @@
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
 import {
   defineVtySource,
@@ -9,8 +11,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import {

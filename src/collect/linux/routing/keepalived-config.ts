@@ -1,4 +1,4 @@
-import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
+import { formatIp, parsePrefix } from '../../../base/text/net/ip.ts'
 import { reportSkippedEntry } from '../core/skipped-entries.ts'
 
 /** A `vrrp_instance` of keepalived.conf. */

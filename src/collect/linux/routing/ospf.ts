@@ -1,3 +1,5 @@
+import { containsSubnet, parsePrefix } from '../../../base/text/net/ip.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
 import {
   defineVtySource,
@@ -9,8 +11,6 @@ import {
 import type { Row } from '../../../tables/core/table.ts'
 import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { type OspfInterface, type OspfNeighbor, toOspfRow } from '../../../tables/routing/ospf-row.ts'
-import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import {

@@ -1,3 +1,5 @@
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import { subtractList } from '../../../base/text/parse/subtract-list.ts'
 import {
   defineLocalVtySource,
   type FrrVtySource,
@@ -6,8 +8,6 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { ripTable } from '../../../tables/routing/rip.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { subtractList } from '../../../text/parse/subtract-list.ts'
 import { splitFrrPathspaces } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'

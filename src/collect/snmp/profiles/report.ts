@@ -1,9 +1,9 @@
 /** The output of `netq test profile`. */
 
+import { formatTable } from '../../../base/text/format/table.ts'
 import type { ProfileReport } from '../../../poller/definitions/poller-api.ts'
 import type { Profiles } from '../../../settings/devices/profile.ts'
 import { SENSOR_UNITS } from '../../../stats/definitions/samples.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import type { TableReading } from '../../driver.ts'
 import { readBgp } from '../bgp.ts'
 import { CachedValue } from '../cached-value.ts'

@@ -1,4 +1,4 @@
-import { errorMessage, type Logger } from '../../../platform/log.ts'
+import { errorMessage, type Logger } from '../../../base/platform/log.ts'
 import { STABLE_MS } from '../../definitions/alerts/timing.ts'
 import type { BaselineEdit } from '../../definitions/baseline.ts'
 

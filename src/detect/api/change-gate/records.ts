@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   writeSetting,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
 import { buildDeleteEdit } from '../../../settings/framework/registry.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { AuditRecorder } from '../../../access/audit/recorder.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { runTokenChange } from '../../../cluster/api/core/token-change.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { deleteRequestSchema, parseChangeRequest } from '../../definitions/change-gate/requests.ts'
 import {
   beginChangeRoute,

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { toPrintable } from '../../../text/format/table.ts'
+import { toPrintable } from '../../../base/text/format/table.ts'
 import { MAX_COMMENT_CHARS } from './alert.ts'
 
 export const alertIdSchema = z.string().regex(/^\d{1,15}$/)

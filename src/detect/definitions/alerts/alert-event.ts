@@ -1,5 +1,5 @@
+import { formatAge } from '../../../base/text/format/duration.ts'
 import type { AlertDetails, Event } from '../../../notifier/definitions/notifications.ts'
-import { formatAge } from '../../../text/format/duration.ts'
 import { LOST_CHANGES_KEY } from '../events/system-events.ts'
 import { foldConditions, type StoredAlert, type StoredCondition } from './alert.ts'
 

@@ -1,11 +1,11 @@
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 import type { ConsoleClusterStatus } from '../../../console/definitions/console-api.ts'
 import {
   DEVICE_STATE_LABELS,
   DEVICE_STATES,
   type DeviceState,
 } from '../../../poller/definitions/device-state.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import {
   type AlertsResponse,
   type ApiAlert,

@@ -1,4 +1,4 @@
-import { parsePrefix } from '../../../text/net/ip.ts'
+import { parsePrefix } from '../../../base/text/net/ip.ts'
 import { isInternet, type TrafficLoss } from './diagnosis.ts'
 
 /**

@@ -1,13 +1,13 @@
-import type { QueryArguments } from '../../../tables/core/table.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatJunit, type JunitCase } from '../../../text/format/junit.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatJunit, type JunitCase } from '../../../base/text/format/junit.ts'
 import {
   formatMarkdownHeading,
   formatMarkdownList,
   formatMarkdownTable,
-} from '../../../text/format/markdown.ts'
-import { formatTable } from '../../../text/format/table.ts'
-import { formatIsoSeconds } from '../../../text/parse/time.ts'
+} from '../../../base/text/format/markdown.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
+import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
+import type { QueryArguments } from '../../../tables/core/table.ts'
 import type { ChangeJson } from './change.ts'
 import {
   countFindings,

@@ -1,7 +1,7 @@
+import { toPrintable } from '../../../base/text/format/table.ts'
+import { isNodePattern } from '../../../base/text/net/node-selector.ts'
 import { checkNames, toWireCheckName } from '../../../query/definitions/check-specs.ts'
 import { queryableTableTitles } from '../../../tables/index.ts'
-import { toPrintable } from '../../../text/format/table.ts'
-import { isNodePattern } from '../../../text/net/node-selector.ts'
 
 /** `<kind>[@<nodes>][:<what>]`, which selects findings of a change. */
 export interface FindingPattern {

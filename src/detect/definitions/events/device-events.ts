@@ -1,9 +1,9 @@
 /** Derives events from the rows that the notifier writes about polled devices and their pollers. */
 
+import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { MAX_REASON_CHARS } from '../../../poller/definitions/poll-status.ts'
 import { createEventBuilder, type EventBuilder } from '../../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../../tables/core/table.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
 
 /** The key of the `agent` row that records whether a device accepts the login. It is not a valid hostname. */
 export const LOGIN_KEY = 'device login'

@@ -1,7 +1,7 @@
+import { parseJsonObject } from '../../../base/text/parse/json.ts'
 import type { Event } from '../../../notifier/definitions/notifications.ts'
 import type { EventDraft, Row } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
-import { parseJsonObject } from '../../../text/parse/json.ts'
 import { ALERT_KEY_PREFIX, type StoredAlert } from '../alerts/alert.ts'
 import { toAlertEvent, toCorrectionEvent } from '../alerts/alert-event.ts'
 import { clusterChangeToEvent, type KeyedRowChange, toAgentEvent } from './system-events.ts'

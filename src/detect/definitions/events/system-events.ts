@@ -5,6 +5,10 @@ import {
   type ServerStatus,
   toStatusSeverity,
 } from '../../../base/messages/server-status.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatWriteGap } from '../../../base/text/format/failover-write-gap.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
 import type { ValidationResult, ValidationStatus } from '../../../settings/validations/schema.ts'
 import {
   createEventBuilder,
@@ -14,10 +18,6 @@ import {
 } from '../../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../../tables/core/table.ts'
 import { cableBalanceTable } from '../../../tables/link/cable-balance.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatWriteGap } from '../../../text/format/failover-write-gap.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
-import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import { BASELINE_SERIES } from '../baseline.ts'
 import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
 import { SERVER_LIST_KEY, toServerListEvent } from './server-list-events.ts'
@@ -187,7 +187,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  *
  * | key | row |
  * |---|---|
- * | `master` | {master, why, gapMs (or null), exact, stopped}; see text/format/failover-write-gap.ts |
+ * | `master` | {master, why, gapMs (or null), exact, stopped}; see base/text/format/failover-write-gap.ts |
  * | `server <ip>` | {status, code, role, planned, plannedSince}; see messages/server-status.ts |
  * | `list` | ServerListRow (server-list-events.ts) |
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |

@@ -1,4 +1,4 @@
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 
 /** Bounds a stored row. One lost leaf can involve every other node. */
 const MAX_STORED_NAMES = 32

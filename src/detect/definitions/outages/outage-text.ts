@@ -1,7 +1,7 @@
 /** The wording that the CLI, the incident report and the console share. */
 
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatShortList } from '../../../text/format/short-list.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { formatNodes } from './node-list.ts'
 import type { GapJson, OutageJson } from './outage-json.ts'
 

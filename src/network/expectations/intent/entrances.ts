@@ -1,4 +1,4 @@
-import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { containsSubnet, parsePrefix } from '../../../base/text/net/ip.ts'
 import { listNatEntrances, type NatEntrance } from '../../filtering/nat-entrances.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'

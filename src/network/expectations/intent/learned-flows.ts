@@ -1,8 +1,8 @@
 /** Turns the flows of the baseline into rules. */
 
+import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
+import { formatIp, isLinkLocal, isPrivate, isRoutable } from '../../../base/text/net/ip.ts'
 import type { IntentRule } from '../../../settings/intent/schema.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
-import { formatIp, isLinkLocal, isPrivate, isRoutable } from '../../../text/net/ip.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { listExitsTo } from '../../forwarding/gaps.ts'
 import { findPaths } from '../../graph/path-model.ts'

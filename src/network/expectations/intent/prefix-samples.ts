@@ -1,11 +1,11 @@
-import { ipRuleTable } from '../../../tables/l3/ip-rule.ts'
 import {
   containsSubnet,
   formatIp,
   type IpPrefix,
   parsePrefix,
   toNetworkAddress,
-} from '../../../text/net/ip.ts'
+} from '../../../base/text/net/ip.ts'
+import { ipRuleTable } from '../../../tables/l3/ip-rule.ts'
 import type { RouteRegistry } from '../../forwarding/route-registry.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 

@@ -1,6 +1,6 @@
 /** Turns a `reach` rule into expectations, and their round trips into the rule's problems. */
 
-import { isInSubnet, isPrivate } from '../../../text/net/ip.ts'
+import { isInSubnet, isPrivate } from '../../../base/text/net/ip.ts'
 import type { EvaluationContext } from '../../evaluate/context.ts'
 import type { PathExpectation, PathVerdict, Target } from '../../evaluate/expectation.ts'
 import { isAtHost } from '../../evaluate/expectation.ts'

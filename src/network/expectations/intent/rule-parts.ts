@@ -1,4 +1,4 @@
-import type { IpPrefix } from '../../../text/net/ip.ts'
+import type { IpPrefix } from '../../../base/text/net/ip.ts'
 import type { Port } from '../../filtering/rule.ts'
 import type { PathStop } from '../../forwarding/path.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'

@@ -1,7 +1,7 @@
+import { formatIp, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../../base/text/net/ip.ts'
 import { formatService, type IntentRule } from '../../../settings/intent/schema.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { formatIp, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../../text/net/ip.ts'
 import type { PortRef } from '../../cabling/ports.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { findExitRoute, listExitsTo } from '../../forwarding/gaps.ts'

@@ -1,6 +1,6 @@
 import type { RemoteInfo } from 'node:dgram'
 import type { MessageListener } from 'net-snmp'
-import { succeeds } from '../../../attempt.ts'
+import { succeeds } from '../../../base/attempt.ts'
 import { isWellFramed } from './framing.ts'
 
 /**

@@ -1,8 +1,14 @@
+import {
+  containsSubnet,
+  formatIp,
+  type IpPrefix,
+  isLinkLocal,
+  parsePrefix,
+} from '../../../base/text/net/ip.ts'
 import type { PortName } from '../../../detect/definitions/alerts/diagnosis.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
-import { containsSubnet, formatIp, type IpPrefix, isLinkLocal, parsePrefix } from '../../../text/net/ip.ts'
 import { formatPort } from './failed-ports.ts'
 import { classifyLayer, isAging, LAYERS, type Layer } from './layers.ts'
 import { listChangedFields } from './row-timeline.ts'

@@ -1,4 +1,4 @@
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { formatRowName, summarizeChange } from '../change-summary.ts'
 import { toDbStateLabel } from '../table-changes.ts'
 import type { Layer } from './layers.ts'

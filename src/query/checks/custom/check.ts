@@ -1,4 +1,7 @@
 import { queryWarnings } from '../../../base/messages/query-warnings.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
+import { compileHostMatcher, isLabelSelector } from '../../../base/text/net/node-selector.ts'
+import { formatConditionValue } from '../../../base/text/parse/filter-condition.ts'
 import {
   NOT_APPLICABLE_OUTCOME,
   toFinding,
@@ -14,9 +17,6 @@ import { compileConditions, splitHostPatterns } from '../../../settings/custom-c
 import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
-import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { checkSpecs } from '../../definitions/check-specs.ts'
 import { createSqlTest } from './sql-check.ts'
 

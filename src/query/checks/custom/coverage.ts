@@ -1,3 +1,7 @@
+import { toPrintable } from '../../../base/text/format/table.ts'
+import { bindNodeMatcher } from '../../../base/text/net/node-selector.ts'
+import { compileFilterCondition, formatConditionValue } from '../../../base/text/parse/filter-condition.ts'
+import { formatGlobSuggestion } from '../../../base/text/parse/glob-suggestions.ts'
 import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import type {
   CustomCheck,
@@ -6,10 +10,6 @@ import type {
 } from '../../../settings/custom-checks/schema.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
-import { toPrintable } from '../../../text/format/table.ts'
-import { bindNodeMatcher } from '../../../text/net/node-selector.ts'
-import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
-import { formatGlobSuggestion } from '../../../text/parse/glob-suggestions.ts'
 import type { AgentRecord, StoreReader } from '../../definitions/store-reader.ts'
 
 /** For all checks together, because the control daemon reads them. */

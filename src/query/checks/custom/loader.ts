@@ -1,6 +1,10 @@
 import { basename } from 'node:path'
-import { readUserTextIfExists, straightenCode } from '../../../config/text-decoding.ts'
-import { listYamlFiles, YAML_EXTENSION_PATTERN, type YamlFileSelection } from '../../../config/yaml-files.ts'
+import { readUserTextIfExists, straightenCode } from '../../../base/config/text-decoding.ts'
+import {
+  listYamlFiles,
+  YAML_EXTENSION_PATTERN,
+  type YamlFileSelection,
+} from '../../../base/config/yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -9,15 +13,15 @@ import {
   type ParsedYamlFile,
   parseYamlFile,
   toConfigIssues,
-} from '../../../config/yaml-validation.ts'
+} from '../../../base/config/yaml-validation.ts'
+import { isNodePattern } from '../../../base/text/net/node-selector.ts'
+import { approximateRegex } from '../../../base/text/parse/glob-suggestions.ts'
 import { splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
 import { loadCheckSchemas, MAX_CHECKS, MAX_SQL_CHARS } from '../../../settings/custom-checks/file-schema.ts'
 import type { CustomCheck, CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { SETTING_NAME_PATTERN } from '../../../settings/framework/named-setting.ts'
 import { getFieldType } from '../../../tables/core/table.ts'
 import { findTable, publicTables } from '../../../tables/index.ts'
-import { isNodePattern } from '../../../text/net/node-selector.ts'
-import { approximateRegex } from '../../../text/parse/glob-suggestions.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
 const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dashes or underscores'

@@ -1,5 +1,8 @@
 import { ApiError } from '../../../base/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../../base/messages/query-warnings.ts'
+import { errorMessage } from '../../../base/platform/log.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { subtractList } from '../../../base/text/parse/subtract-list.ts'
 import {
   NOT_APPLICABLE_OUTCOME,
   toFinding,
@@ -7,11 +10,8 @@ import {
 } from '../../../detect/check-engine/row-tests.ts'
 import type { CheckTest } from '../../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../../network/state/network-state.ts'
-import { errorMessage } from '../../../platform/log.ts'
 import type { CustomSqlCheck } from '../../../settings/custom-checks/schema.ts'
 import type { Table } from '../../../tables/core/table.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
-import { subtractList } from '../../../text/parse/subtract-list.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
 import { type SqlLoadSummary, SqlViewLoader } from '../../sql/view-loader.ts'

@@ -1,6 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import { readUnforwarded } from '../../../access/audit/syslog-forwarder.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -8,10 +11,7 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readAuditState } from '../../../store/read/audit-log.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { deleteAuditSyslogRoute, setAuditSyslogRoute, showAuditSyslogRoute } from '../routes.ts'
 import type { AuditSyslog } from '../schema.ts'

@@ -3,7 +3,7 @@
  * attributes that are not valid DOT, and closes the graph. Nothing that could be a cable is removed.
  */
 
-import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
+import { ConfigError, type ConfigIssue } from '../../../base/config/yaml-validation.ts'
 import { parseDotLinks } from './dot.ts'
 import { isSymbol, tokenizeDot } from './dot-tokens.ts'
 import { type ParsedLinks, quoteSource } from './links.ts'

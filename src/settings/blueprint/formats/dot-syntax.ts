@@ -1,5 +1,5 @@
 import { type ClusterStatementASTNode, DotSyntaxError, parse } from '@ts-graphviz/ast'
-import { ConfigError } from '../../../config/yaml-validation.ts'
+import { ConfigError } from '../../../base/config/yaml-validation.ts'
 import { type DotToken, isSymbol, quoteLineAt } from './dot-tokens.ts'
 import { EXAMPLE_EDGE } from './links.ts'
 

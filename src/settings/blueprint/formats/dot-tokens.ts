@@ -1,4 +1,4 @@
-import { ConfigError } from '../../../config/yaml-validation.ts'
+import { ConfigError } from '../../../base/config/yaml-validation.ts'
 import { EXAMPLE_EDGE, quoteSource } from './links.ts'
 
 export interface DotToken {

@@ -6,8 +6,8 @@ import type {
   NodeASTNode,
   NodeRefASTNode,
 } from '@ts-graphviz/ast'
-import type { ConfigIssue } from '../../../config/yaml-validation.ts'
-import { parseMacAddress } from '../../../text/net/neighbor-identity.ts'
+import type { ConfigIssue } from '../../../base/config/yaml-validation.ts'
+import { parseMacAddress } from '../../../base/text/net/neighbor-identity.ts'
 import { type CableOptions, createExpectedCable } from '../schema.ts'
 import { parseDotStatements } from './dot-syntax.ts'
 import { type DotToken, isSymbol, quoteLineAt, tokenizeDot } from './dot-tokens.ts'

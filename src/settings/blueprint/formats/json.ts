@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { createConfigIssue, parseYamlFile, toConfigIssues } from '../../../config/yaml-validation.ts'
+import { createConfigIssue, parseYamlFile, toConfigIssues } from '../../../base/config/yaml-validation.ts'
 import { createExpectedCable } from '../schema.ts'
 import { type ParsedLinks, quoteSource } from './links.ts'
 import { parsePtmOptions } from './ptm-options.ts'

@@ -1,10 +1,10 @@
 /** NetBox's cables: the CSV export of its list, the CSV for its import, and the JSON of its REST API. */
 
 import * as z from 'zod'
-import { ConfigError } from '../../../config/yaml-validation.ts'
-import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../text/parse/csv.ts'
-import { parseJsonObject } from '../../../text/parse/json.ts'
+import { ConfigError } from '../../../base/config/yaml-validation.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
+import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../base/text/parse/csv.ts'
+import { parseJsonObject } from '../../../base/text/parse/json.ts'
 import { createExpectedCable } from '../schema.ts'
 import { type ParsedLinks, quoteSource } from './links.ts'
 

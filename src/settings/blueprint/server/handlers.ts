@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readBlueprint } from '../../../store/settings/read.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'
 import { addBlueprintRoute, deleteBlueprintRoute, showBlueprintRoute } from '../routes.ts'

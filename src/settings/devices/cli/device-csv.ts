@@ -1,6 +1,6 @@
-import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../text/parse/csv.ts'
-import { editDistance } from '../../../text/parse/edit-distance.ts'
+import { normalizeSpaces } from '../../../base/config/text-decoding.ts'
+import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../base/text/parse/csv.ts'
+import { editDistance } from '../../../base/text/parse/edit-distance.ts'
 import {
   type DeviceField,
   type DeviceList,

@@ -1,7 +1,7 @@
 import type { Node } from 'yaml'
-import { loadYaml, yaml } from '../../../config/yaml/library.ts'
-import { parseYamlSyntax } from '../../../config/yaml/parser.ts'
-import { YamlValueReader } from '../../../config/yaml/values.ts'
+import { loadYaml, yaml } from '../../../base/config/yaml/library.ts'
+import { parseYamlSyntax } from '../../../base/config/yaml/parser.ts'
+import { YamlValueReader } from '../../../base/config/yaml/values.ts'
 import { parseDeviceCsv } from './device-csv.ts'
 import {
   type DeviceList,

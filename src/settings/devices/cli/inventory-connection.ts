@@ -1,6 +1,6 @@
 /** Ansible's connection variables. Which of them count depends on the driver, which the server chooses. */
 
-import { parseJumpHost } from '../../../text/net/jump-host.ts'
+import { parseJumpHost } from '../../../base/text/net/jump-host.ts'
 import type { ConnectionSetting } from './device-list.ts'
 import { splitShellWords } from './inventory-ini.ts'
 

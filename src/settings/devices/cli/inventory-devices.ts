@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
-import { readUserTextIfExists } from '../../../config/text-decoding.ts'
-import { loadYaml } from '../../../config/yaml/library.ts'
-import { formatShortList } from '../../../text/format/short-list.ts'
-import { compileGlob } from '../../../text/parse/glob.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
+import { readUserTextIfExists } from '../../../base/config/text-decoding.ts'
+import { loadYaml } from '../../../base/config/yaml/library.ts'
+import { formatShortList } from '../../../base/text/format/short-list.ts'
+import { compileGlob } from '../../../base/text/parse/glob.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   type DeviceField,
   type DeviceList,

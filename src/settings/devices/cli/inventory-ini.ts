@@ -1,4 +1,4 @@
-import { straightenCode } from '../../../config/text-decoding.ts'
+import { straightenCode } from '../../../base/config/text-decoding.ts'
 import { guessVariables, Inventory } from './inventory.ts'
 
 const SECTION_PATTERN = /^\[\s*([^:\]\s]+)\s*(?::\s*(\w+)\s*)?\]\s*(?:[#;].*)?$/

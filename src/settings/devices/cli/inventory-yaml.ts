@@ -1,6 +1,6 @@
-import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import { yaml } from '../../../config/yaml/library.ts'
-import { isJsonObject, parsePythonJson } from '../../../text/parse/json.ts'
+import { normalizeSpaces } from '../../../base/config/text-decoding.ts'
+import { yaml } from '../../../base/config/yaml/library.ts'
+import { isJsonObject, parsePythonJson } from '../../../base/text/parse/json.ts'
 import type { FileMistake } from './device-list.ts'
 import { guessVariables, Inventory, type Variables } from './inventory.ts'
 

@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module'
 import { EXIT_STATUS, UserError } from '../../../base/messages/exit-status.ts'
+import { BUNDLE_DIR } from '../../../base/platform/install-location.ts'
 import type { CommandContext } from '../../../cli/core/command.ts'
 import { readUserFile } from '../../../cli/core/user-files.ts'
-import { BUNDLE_DIR } from '../../../platform/install-location.ts'
 import type { QueryArguments } from '../../../tables/core/table.ts'
 import type { Profiles } from '../profile.ts'
 

@@ -1,9 +1,9 @@
 /** The device lists of other tools. Many hold secrets, so only the fields that are named here are read. */
 
 import { isIP } from 'node:net'
-import { formatShortList } from '../../../text/format/short-list.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
+import { formatShortList } from '../../../base/text/format/short-list.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { type DeviceList, findDeviceField, type ListedEntry, refuseFile } from './device-list.ts'
 
 type Fields = Readonly<Record<string, unknown>>

@@ -1,6 +1,10 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatShortList } from '../../../base/text/format/short-list.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
@@ -8,11 +12,7 @@ import {
   replyWithCommandResults,
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
-import { formatAge } from '../../../text/format/duration.ts'
-import { formatShortList } from '../../../text/format/short-list.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { buildNamedRecord, type SettingsDeps } from '../../framework/server/named-settings.ts'

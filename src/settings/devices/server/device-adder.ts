@@ -1,10 +1,11 @@
+import { callRoute } from '../../../base/http/client/call-route.ts'
+import { formatServiceCommand } from '../../../base/platform/daemon/container.ts'
+import { errorMessage } from '../../../base/platform/log.ts'
+import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
+import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { callRoute } from '../../../http/client/call-route.ts'
-import { formatServiceCommand } from '../../../platform/daemon/container.ts'
-import { errorMessage } from '../../../platform/log.ts'
-import type { InstallPaths } from '../../../platform/paths.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
@@ -12,7 +13,6 @@ import {
 } from '../../../poller/definitions/poller-api.ts'
 import { pollerTestRoute } from '../../../poller/definitions/routes.ts'
 import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
-import { formatShortList } from '../../../text/format/short-list.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
 import type { Credential } from '../credential.ts'

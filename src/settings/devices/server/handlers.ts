@@ -1,13 +1,15 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
+import { callRoute } from '../../../base/http/client/call-route.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { validateRequest } from '../../../base/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { errorMessage, type Logger } from '../../../base/platform/log.ts'
+import { toSafeJson } from '../../../base/text/format/json.ts'
+import { normalizeHostname } from '../../../base/text/net/hostname.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { type StreamingCommand, streamSteps } from '../../../cluster/api/core/stream-steps.ts'
-import { callRoute } from '../../../http/client/call-route.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
-import { errorMessage, type Logger } from '../../../platform/log.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
@@ -16,8 +18,6 @@ import {
 } from '../../../poller/definitions/poller-api.ts'
 import { pollerProfileRoute, pollerRecordRoute } from '../../../poller/definitions/routes.ts'
 import { parseProfiles } from '../../../store/settings/devices.ts'
-import { toSafeJson } from '../../../text/format/json.ts'
-import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { type NamedSettingRoute, requireSettingName } from '../../framework/server/named-settings.ts'
 import { toHeldDevice } from '../device-hold.ts'

@@ -1,4 +1,4 @@
-import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
+import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../base/text/net/jump-host.ts'
 import type { Login } from '../credential.ts'
 import { DRIVERS, type DriverName, describeLoginMismatch } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'

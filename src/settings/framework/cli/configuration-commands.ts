@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { attempt } from '../../../attempt.ts'
+import { attempt } from '../../../base/attempt.ts'
 import type { AdminCommandSpecs } from '../../../cli/core/command.ts'
 import { readKeyFile } from '../../../cli/core/key-files.ts'
 import { readUpload } from '../../../cli/core/user-files.ts'

@@ -1,9 +1,9 @@
 /** The format of the configuration file. */
 
 import { z } from 'zod'
-import { loadYaml, yaml } from '../../../config/yaml/library.ts'
-import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
+import { loadYaml, yaml } from '../../../base/config/yaml/library.ts'
+import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import type { FormSchema } from '../configuration.ts'
 import type { Fields, Section, StoredConfiguration } from './section.ts'
 import { SECTIONS } from './sections.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { findPlaceholderType } from '../../../grammar/placeholder-types.ts'
+import { findPlaceholderType } from '../../../base/grammar/placeholder-types.ts'
 import { SETTING_NAME_PATTERN } from '../named-setting.ts'
 import { refuse } from './section.ts'
 

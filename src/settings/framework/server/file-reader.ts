@@ -10,9 +10,9 @@ import {
   parseYamlFile,
   strictMappingSchema,
   toConfigIssues,
-} from '../../../config/yaml-validation.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
-import { isJsonObject } from '../../../text/parse/json.ts'
+} from '../../../base/config/yaml-validation.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   type ApplyRequest,
   isSecretReference,

@@ -1,8 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../base/protocol/local-api.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -13,10 +15,8 @@ import {
 import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { changeSetting } from '../../../detect/definitions/change-gate/storage.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import type { NamedSettingRecord, NamedSettingView } from '../named-setting.ts'
 import { LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
 import { editSection } from './edit-loop.ts'

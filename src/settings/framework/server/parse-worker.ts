@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { ConfigError, type ConfigIssue } from '../../../base/config/yaml-validation.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
-import { ChannelError } from '../../../platform/channel/channel.ts'
-import { ThreadChannel } from '../../../platform/channel/thread-channel.ts'
-import { BUNDLE_DIR } from '../../../platform/install-location.ts'
+import { ChannelError } from '../../../base/platform/channel/channel.ts'
+import { ThreadChannel } from '../../../base/platform/channel/thread-channel.ts'
+import { BUNDLE_DIR } from '../../../base/platform/install-location.ts'
 import type { ParsedUpload, UploadKind } from './upload-parsers.ts'
 
 /** The time is below the 60 s for which the CLI waits. */

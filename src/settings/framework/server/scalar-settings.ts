@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { fetchEnrollmentView } from '../../../access/api/enrollment.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
@@ -11,7 +12,6 @@ import {
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
 import { fetchClearTextView, requireTlsReady } from '../../clear-text/section.ts'
 import { fetchReadAccessView, requireReadAccessSupport } from '../../read-access/section.ts'

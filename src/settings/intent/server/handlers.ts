@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import {
   type MasterForwardDeps,
@@ -6,7 +7,6 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'

@@ -7,10 +7,10 @@ import {
   parseYamlFile,
   strictMappingSchema,
   toConfigIssues,
-} from '../../../config/yaml-validation.ts'
-import { normalizeHostname } from '../../../text/net/hostname.ts'
-import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
-import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net/typed-address.ts'
+} from '../../../base/config/yaml-validation.ts'
+import { normalizeHostname } from '../../../base/text/net/hostname.ts'
+import { findSelectorProblem, isLabelSelector } from '../../../base/text/net/node-selector.ts'
+import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../base/text/net/typed-address.ts'
 import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import {
   INTENT_PROTOCOLS,

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import type { CommandResult } from '../../../base/messages/command-results.ts'
 import type { AdminRoute, RouteInput } from '../../../base/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
@@ -8,7 +9,6 @@ import {
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   addLabels,

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
-import { formatTable } from '../../../text/format/table.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { setLimitRoute, showLimitsRoute } from '../routes.ts'
 import {

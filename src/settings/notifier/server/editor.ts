@@ -1,5 +1,5 @@
+import { ConfigError } from '../../../base/config/yaml-validation.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { ConfigError } from '../../../config/yaml-validation.ts'
 import type { EditedNotifierSettings, NotifierApiDeps, NotifierEdit } from '../../../notifier/api.ts'
 import { type NotifierSections, parseNotifierSections } from '../../../notifier/config/parse.ts'
 import type { RawNotifierSections } from '../../../notifier/config/silence-edits.ts'

@@ -1,17 +1,17 @@
-import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { QUERY_HTTPS_PORT } from '../../../base/protocol/local-api.ts'
-import { PinnedPool } from '../../../http/client/pinned-pool.ts'
-import { readResponseBody, sendRequest } from '../../../http/client/request.ts'
+import { PinnedPool } from '../../../base/http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../../base/http/client/request.ts'
 import {
   describeConnectionError,
   getServerIdentity,
   requireServerIdentity,
-} from '../../../http/client/server-identity.ts'
-import { connectTls } from '../../../platform/net/tls-connect.ts'
+} from '../../../base/http/client/server-identity.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { connectTls } from '../../../base/platform/net/tls-connect.ts'
+import { QUERY_HTTPS_PORT } from '../../../base/protocol/local-api.ts'
+import { stripPeriod } from '../../../base/text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { parseErrorResponse } from '../../../base/text/parse/error-response.ts'
 import { toRestPath } from '../../../query/definitions/routes.ts'
-import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
-import { parseErrorResponse } from '../../../text/parse/error-response.ts'
 import type { SiteServer } from '../schema.ts'
 
 const CONNECT_TIMEOUT_MS = 5000

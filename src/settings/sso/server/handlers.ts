@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
 import { listRedirectUris } from '../../../access/auth/sso/redirect-uris.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
+import { formatAge, formatDuration } from '../../../base/text/format/duration.ts'
+import { toPrintable } from '../../../base/text/format/table.ts'
+import { parseCertificates } from '../../../base/text/net/certificates.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { serveRoute } from '../../../http/serve-route.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
-import { formatAge, formatDuration } from '../../../text/format/duration.ts'
-import { toPrintable } from '../../../text/format/table.ts'
-import { parseCertificates } from '../../../text/net/certificates.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
 import { deleteSsoRoute, setSsoRoute, showSsoRoute } from '../routes.ts'

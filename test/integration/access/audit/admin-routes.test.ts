@@ -10,11 +10,11 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { noteProgressStep } from '../../../../src/access/audit/response-outcome.ts'
 import { authorizeRoutes } from '../../../../src/access/auth/authorize.ts'
 import type { CallerResolver } from '../../../../src/access/auth/caller-resolver.ts'
+import { serveRoute } from '../../../../src/base/http/serve-route.ts'
 import { errorToProblem } from '../../../../src/base/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../../src/base/messages/errors.ts'
 import { progressSteps } from '../../../../src/base/messages/progress.ts'
 import { EXIT_LINE_PREFIX } from '../../../../src/base/protocol/local-api.ts'
-import { serveRoute } from '../../../../src/http/serve-route.ts'
 import { until } from '../../../support/until.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'audit-'))

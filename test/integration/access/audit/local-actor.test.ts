@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { identifyLocalActor } from '../../../../src/access/audit/local-actor.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 
 const SSH_SESSION = 'UID=1000\nUSER=alice\nREMOTE=1\nREMOTE_HOST=192.0.2.7\nSERVICE=sshd\n'
 

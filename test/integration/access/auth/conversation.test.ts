@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
-import { INVALID_CREDENTIALS_MESSAGE } from '../../../../src/platform/native/pam.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { INVALID_CREDENTIALS_MESSAGE } from '../../../../src/base/platform/native/pam.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 
 const TIMED_OUT = { ok: false, why: 'the login has timed out: start again' }

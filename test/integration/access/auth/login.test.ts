@@ -7,10 +7,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { CallerResolver } from '../../../../src/access/auth/caller-resolver.ts'
 import { SessionManager } from '../../../../src/access/auth/sessions.ts'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import type { AdminRoute } from '../../../../src/base/protocol/route.ts'
 import { addServersRoute, rotateKeyRoute, stepDownRoute } from '../../../../src/cluster/definitions/routes.ts'
-import { createLog } from '../../../../src/platform/log.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 
 /** The group of Debian's `nobody` user. */

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { SessionManager } from '../../../../src/access/auth/sessions.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { MAX_REVOKED_SESSIONS } from '../../../../src/cluster/definitions/server-report.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 
 /** Only PAM knows this account, so another server cannot check it. */

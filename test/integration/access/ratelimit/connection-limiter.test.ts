@@ -4,8 +4,8 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { AGENT_USER_PREFIX } from '../../../../src/access/definitions/agent-login.ts'
 import { ConnectionLimiter } from '../../../../src/access/ratelimit/connection-limiter.ts'
+import { createLog, type Logger } from '../../../../src/base/platform/log.ts'
 import { groupBySubnet, selectExcessClients } from '../../../../src/cluster/redis/excess-clients.ts'
-import { createLog, type Logger } from '../../../../src/platform/log.ts'
 import {
   isAnonymousOrAgent,
   parseClientList,

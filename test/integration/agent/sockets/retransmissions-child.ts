@@ -9,7 +9,7 @@ import {
   parseMonitoredAddresses,
 } from '../../../../src/agent/definitions/monitored-addresses.ts'
 import { RetransmissionSummary } from '../../../../src/agent/sockets/retransmission-summary.ts'
-import { TCP_STATES, visitTcpSockets } from '../../../../src/platform/native/tcp-sockets.ts'
+import { TCP_STATES, visitTcpSockets } from '../../../../src/base/platform/native/tcp-sockets.ts'
 import { until } from '../../../support/until.ts'
 
 const TARGETS = {

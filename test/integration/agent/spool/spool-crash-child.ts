@@ -7,8 +7,8 @@ import { appendFileSync, readFileSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
-import { readFileIfExists } from '../../../../src/platform/files.ts'
-import { createLog } from '../../../../src/platform/log.ts'
+import { readFileIfExists } from '../../../../src/base/platform/files.ts'
+import { createLog } from '../../../../src/base/platform/log.ts'
 
 // A killed process would not save its compile cache for the next run.
 flushCompileCache()

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import type { PemContent } from '../../../../src/base/platform/net/certificate-formats.ts'
 import { readPemFiles } from '../../../../src/cli/core/pem-files.ts'
 import { combinePemFiles } from '../../../../src/cluster/pki/certificate-validation.ts'
-import type { PemContent } from '../../../../src/platform/net/certificate-formats.ts'
 import { TestCa } from '../../../support/test-ca.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'pem-'))

@@ -6,13 +6,13 @@ import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { EXIT_STATUS } from '../../../../src/base/messages/exit-status.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/base/messages/problem.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   WARNING_HEADER,
 } from '../../../../src/base/protocol/local-api.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { formatTable } from '../../../../src/text/format/table.ts'
+import { formatTable } from '../../../../src/base/text/format/table.ts'
 import { FakeDaemon, type RecordedRequest } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'

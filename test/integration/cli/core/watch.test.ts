@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'

@@ -12,6 +12,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { isAgeRecipient } from '../../../../src/base/text/parse/age-keys.ts'
 import {
   encryptFile,
   encryptSafetyCopies,
@@ -19,8 +21,6 @@ import {
   parseIdentityFile,
 } from '../../../../src/cluster/backup/encryption.ts'
 import { formatBackupName } from '../../../../src/cluster/backup/files.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { isAgeRecipient } from '../../../../src/text/parse/age-keys.ts'
 import { type AgeKey, decryptWithAge, encryptWithAge, generateAgeKey } from '../../../support/age.ts'
 
 const CHUNK_BYTES = 65_536

@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { TempRedis } from '../../../../src/cluster/backup/temp-redis.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { skip } from '../../../setup/skip.ts'
 
 const NETQD = 61_238

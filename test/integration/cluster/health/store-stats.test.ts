@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
+import type { ServiceSecrets } from '../../../../src/base/config/secrets.ts'
 import { type AgentStatusResolver, StoreStatsReader } from '../../../../src/cluster/health/store-stats.ts'
-import type { ServiceSecrets } from '../../../../src/config/secrets.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'

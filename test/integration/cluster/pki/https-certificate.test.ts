@@ -3,12 +3,12 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
 import {
   ensureHttpsCertificate,
   ensureRedisCertificate,
 } from '../../../../src/cluster/pki/service-certificates.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 
 let paths: InstallPaths
 let identity: ServerTlsIdentity

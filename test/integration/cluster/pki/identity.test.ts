@@ -3,8 +3,8 @@ import { copyFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 
 let root: string
 let paths: InstallPaths

@@ -13,9 +13,9 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import type { PemFiles } from '../../../../src/cluster/pki/certificate-validation.ts'
 import { InstalledCertificate } from '../../../../src/cluster/pki/installed-certificate.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { type IssuedCertificate, TestCa } from '../../../support/test-ca.ts'
 
 const DAY_MS = 86_400_000

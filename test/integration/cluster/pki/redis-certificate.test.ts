@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
 import { ensureRedisCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
 
 let directory: string
 beforeEach(() => {

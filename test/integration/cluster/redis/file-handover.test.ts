@@ -15,10 +15,10 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { moveDataToArchive, prepareDataDirectory } from '../../../../src/cluster/redis/data-directory.ts'
 import { RedisFileHandover } from '../../../../src/cluster/redis/file-handover.ts'
-import { createLog } from '../../../../src/platform/log.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { AOF_DIRECTORY } from '../../../../src/store/aof/format.ts'
 import { needsUsers } from '../../../support/user.ts'
 

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createKeyring } from '../../../../src/base/config/keyring.ts'
+import { deriveSecrets } from '../../../../src/base/config/secrets.ts'
 import {
   activateNextKey,
   addNextKey,
   dropPreviousKey,
 } from '../../../../src/cluster/control/act/keyring-changes.ts'
 import { applyCredentials, planCredentialChanges } from '../../../../src/cluster/redis/live-credentials.ts'
-import { createKeyring } from '../../../../src/config/keyring.ts'
-import { deriveSecrets } from '../../../../src/config/secrets.ts'
 import { READER_USER, SENTINEL_USER } from '../../../../src/store/client/constants.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { createLog } from '../../../../src/base/platform/log.ts'
 import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import { AlertStore } from '../../../../src/detect/alerts/alert-store.ts'
 import { AlertEngine } from '../../../../src/detect/alerts/engine.ts'
@@ -7,7 +8,6 @@ import { type NotifierSettings, parseNotifierSections } from '../../../../src/no
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
 import { ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
 import { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
-import { createLog } from '../../../../src/platform/log.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'

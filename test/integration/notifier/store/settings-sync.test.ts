@@ -12,6 +12,8 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
 import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/notifier-store.ts'
 import { guardSettingsProtocol } from '../../../../src/notifier/store/protocol-guard.ts'
@@ -20,8 +22,6 @@ import {
   NotifierSettingsSync,
   readNotifierSettings,
 } from '../../../../src/notifier/store/settings-sync.ts'
-import { createLog } from '../../../../src/platform/log.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createSelfSigned } from '../../../support/notifier/certificate.ts'

@@ -4,7 +4,7 @@ import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { AuditRecorder } from '../../../../src/access/audit/recorder.ts'
 import { formatAuditAction } from '../../../../src/access/definitions/audit-events.ts'
-import { createLog } from '../../../../src/platform/log.ts'
+import { createLog } from '../../../../src/base/platform/log.ts'
 import { configurationCommands } from '../../../../src/settings/framework/cli/configuration-commands.ts'
 import {
   applyConfigurationRoute,

@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { useAndClose } from '../../../../src/platform/files.ts'
+import { useAndClose } from '../../../../src/base/platform/files.ts'
 import { flushAof, readReplicationPosition, verifyAof } from '../../../../src/store/aof/flush.ts'
 import { AOF_DIRECTORY, AOF_MANIFEST } from '../../../../src/store/aof/format.ts'
 import { inspectAof } from '../../../../src/store/aof/inspect.ts'

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { BackgroundLoop, SWEEP_INTERVAL_MS } from '../../../../src/platform/daemon/background-loop.ts'
+import { BackgroundLoop, SWEEP_INTERVAL_MS } from '../../../../src/base/platform/daemon/background-loop.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { StoreWatcher } from '../../../../src/store/client/store-watcher.ts'

@@ -7,13 +7,13 @@ import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { QUERY_HTTPS_PORT } from '../../../../src/base/protocol/local-api.ts'
-import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
+import { callDaemon } from '../../../../src/base/http/client/rpc-client.ts'
 import {
   createChildProcessSupervisor,
   type ServiceSupervisor,
-} from '../../../../src/platform/daemon/supervisor.ts'
-import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
+} from '../../../../src/base/platform/daemon/supervisor.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { QUERY_HTTPS_PORT } from '../../../../src/base/protocol/local-api.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 

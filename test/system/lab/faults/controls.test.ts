@@ -8,7 +8,7 @@ import { findMajorityMaster } from '../../../../lab/faults/checkers/convergence.
 import { LivenessChecker } from '../../../../lab/faults/checkers/liveness.ts'
 import { Testbed } from '../../../../lab/faults/testbed/testbed.ts'
 import { monotonicMs } from '../../../../lab/verify/agent-journal.ts'
-import { readSecrets } from '../../../../src/config/secrets.ts'
+import { readSecrets } from '../../../../src/base/config/secrets.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { until } from '../../../support/until.ts'

@@ -5,7 +5,7 @@ import {
   MAX_ADDRESS_RANGES_CHARS,
   parseMonitoredAddresses,
 } from '../../../../src/agent/definitions/monitored-addresses.ts'
-import { parsePrefix } from '../../../../src/text/net/ip.ts'
+import { parsePrefix } from '../../../../src/base/text/net/ip.ts'
 
 function selectMonitored(published: readonly string[], candidates: readonly string[]): string[] {
   const isMonitored = parseMonitoredAddresses(encodeMonitoredAddresses(published))

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { createTempDir, recordingLog } from '../../../support/agent/helpers.ts'
 
 const SERVERS = ['192.0.2.1', '192.0.2.2', '192.0.2.3']

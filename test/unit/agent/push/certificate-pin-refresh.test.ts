@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { refreshCertificatePins } from '../../../../src/agent/push/certificate-pin-refresh.ts'
-import { PinnedServerCertificates } from '../../../../src/http/pinned-certificates.ts'
+import { PinnedServerCertificates } from '../../../../src/base/http/pinned-certificates.ts'
 import type { RedisDialer } from '../../../../src/store/ingest/dial.ts'
 
 const A = '10.0.0.5'

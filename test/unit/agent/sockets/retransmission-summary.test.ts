@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ConnectionMeter } from '../../../../src/agent/sockets/connection-meter.ts'
 import { RetransmissionSummary } from '../../../../src/agent/sockets/retransmission-summary.ts'
-import type { TcpInfo } from '../../../../src/platform/native/tcp-sockets.ts'
+import type { TcpInfo } from '../../../../src/base/platform/native/tcp-sockets.ts'
 import { MAX_RETRANSMISSION_ROWS } from '../../../../src/tables/l3/retransmission.ts'
 
 /** What a connection does in each interval. */

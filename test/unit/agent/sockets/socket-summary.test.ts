@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { SocketSummary } from '../../../../src/agent/sockets/socket-summary.ts'
-import { TCP_STATES, visitTcpSockets } from '../../../../src/platform/native/tcp-sockets.ts'
+import { TCP_STATES, visitTcpSockets } from '../../../../src/base/platform/native/tcp-sockets.ts'
 import { MAX_SOCKET_ROWS } from '../../../../src/tables/host/socket.ts'
 
 const toBytes = (ip) => String.fromCharCode(...ip.split('.').map(Number))

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
+import { deriveRestParameters } from '../../../../src/base/grammar/rest-parameters.ts'
+import { compileGlob } from '../../../../src/base/text/parse/glob.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
-import { deriveRestParameters } from '../../../../src/grammar/rest-parameters.ts'
 import { builtinQueries } from '../../../../src/query/definitions/specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { compileGlob } from '../../../../src/text/parse/glob.ts'
 
 const commands = buildCommands(tables)
 function readArguments(line: string) {

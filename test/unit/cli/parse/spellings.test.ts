@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import { createNodeMatcher } from '../../../../src/base/text/net/node-selector.ts'
+import { compileTextSearch } from '../../../../src/base/text/net/typed-address.ts'
+import { compileFilterCondition } from '../../../../src/base/text/parse/filter-condition.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { formatZoneWarning, resolveRejectedTimes } from '../../../../src/cli/core/time-arguments.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
@@ -7,9 +10,6 @@ import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/route
 import { compileFailureMatcher } from '../../../../src/settings/suppressions/schema.ts'
 import { parsePrefixArgument } from '../../../../src/tables/core/filters.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { createNodeMatcher } from '../../../../src/text/net/node-selector.ts'
-import { compileTextSearch } from '../../../../src/text/net/typed-address.ts'
-import { compileFilterCondition } from '../../../../src/text/parse/filter-condition.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const commands = buildCommands(tables)

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { createAdminApi } from '../../../../src/cluster/api/admin-server.ts'
 import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
-import { createLog } from '../../../../src/platform/log.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { registerScalarSettingRoutes } from '../../../../src/settings/framework/server/scalar-settings.ts'
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 

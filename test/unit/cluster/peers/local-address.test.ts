@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import type { Logger } from '../../../../src/base/platform/log.ts'
 import { waitForLocalAddress } from '../../../../src/cluster/peers/local-address.ts'
-import type { Logger } from '../../../../src/platform/log.ts'
 
 const logged: string[] = []
 const record = (message: string) => {

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { createUnknownHealth } from '../../../../src/cluster/definitions/health.ts'
 import {
   nameStandaloneServer,
   saveReachableAddress,
 } from '../../../../src/cluster/peers/reachable-address.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
 
 test('the status names a standalone server by the address that setup was given, and keeps its facts', () => {
   const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'address-')))

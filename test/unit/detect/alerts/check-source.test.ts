@@ -4,11 +4,11 @@ import { createServer, type ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { ChangeSignal } from '../../../../src/base/platform/daemon/trigger.ts'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { CheckSource, createCheckSource } from '../../../../src/detect/alerts/checks/check-source.ts'
 import type { CheckProgress } from '../../../../src/detect/definitions/alerts/continuous-checks.ts'
-import { ChangeSignal } from '../../../../src/platform/daemon/trigger.ts'
-import { createLog } from '../../../../src/platform/log.ts'
-import { resolvePaths } from '../../../../src/platform/paths.ts'
 
 test('reports a late poll, an incomplete test and an unsaved baseline as problems, for as long as they last', async () => {
   const root = mkdtempSync(join(tmpdir(), 'check-source-'))

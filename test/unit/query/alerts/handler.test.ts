@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest'
 import { formatWarnings, isNotFoundWarning } from '../../../../src/base/messages/query-warnings.ts'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import { wrapText } from '../../../../src/base/text/format/wrap.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import {
@@ -11,7 +12,6 @@ import {
 import type { StoreReader } from '../../../../src/query/definitions/store-reader.ts'
 import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus, createCondition } from '../../../support/query/sample-alerts.ts'

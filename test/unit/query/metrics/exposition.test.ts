@@ -1,8 +1,8 @@
 import { gunzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
+import { formatPrometheusMetrics } from '../../../../src/base/text/format/prometheus.ts'
 import { Exposition } from '../../../../src/query/metrics/exposition.ts'
 import { defineGauge, type MetricSet } from '../../../../src/query/metrics/metric-set.ts'
-import { formatPrometheusMetrics } from '../../../../src/text/format/prometheus.ts'
 
 type Item = readonly [host: unknown, port: unknown, value: number]
 

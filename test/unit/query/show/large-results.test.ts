@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import { formatTable } from '../../../../src/base/text/format/table.ts'
 import { decodeCursor } from '../../../../src/query/core/page-cursor.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
-import { formatTable } from '../../../../src/text/format/table.ts'
 import { agent, FakeReader, healthy, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const route = (hostname: string, i: number, protocol = 'bgp') =>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { queryWarnings } from '../../../../src/base/messages/query-warnings.ts'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import { wrapText } from '../../../../src/base/text/format/wrap.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {
   agent,
   FakeReader,

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { containsSubnet, parsePrefix } from '../../../../src/base/text/net/ip.ts'
 import { createRouteFilter } from '../../../../src/network/state/route-filter.ts'
-import { containsSubnet, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 

@@ -2,6 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { readSecrets, readServiceSecrets } from '../../../../../src/base/config/secrets.ts'
+import { type InstallPaths, resolvePaths } from '../../../../../src/base/platform/paths.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../../src/base/protocol/version.ts'
 import { ClusterKeyStore, openKeyFiles } from '../../../../../src/cluster/control/act/cluster-key-store.ts'
 import {
@@ -11,8 +13,6 @@ import {
   dropPreviousKey,
   recordHolders,
 } from '../../../../../src/cluster/control/act/keyring-changes.ts'
-import { readSecrets, readServiceSecrets } from '../../../../../src/config/secrets.ts'
-import { type InstallPaths, resolvePaths } from '../../../../../src/platform/paths.ts'
 
 const NEW_KEY = 'cd'.repeat(32)
 let root: string

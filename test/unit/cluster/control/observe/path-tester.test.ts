@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import type { Clock } from '../../../../../src/base/platform/clock.ts'
 import { PathTester } from '../../../../../src/cluster/control/observe/path-tester.ts'
-import type { Clock } from '../../../../../src/platform/clock.ts'
 import { A, asMaster, B, following, member, sentinel } from '../../../../support/server/model/reports.ts'
 
 test.each([

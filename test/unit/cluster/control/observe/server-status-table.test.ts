@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/cts-auth/health-snapshot.ts'
 import { serverStatuses } from '../../../../../src/base/messages/server-status.ts'
+import { resolvePaths } from '../../../../../src/base/platform/paths.ts'
 import {
   formatPendingChanges,
   listPendingChanges,
@@ -20,7 +21,6 @@ import { checkClusterHealth } from '../../../../../src/cluster/health/cluster-ch
 import { evaluateProbe } from '../../../../../src/cluster/health/probes.ts'
 import { loadOrCreateTlsIdentity } from '../../../../../src/cluster/pki/identity.ts'
 import { getWriteOutageReason } from '../../../../../src/notifier/write-state.ts'
-import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import {
   A,
   asMaster,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import type { ClusterSecrets } from '../../../../../src/base/config/secrets.ts'
 import { listPasswordHashes } from '../../../../../src/cluster/redis/acl.ts'
-import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import {
   NOTIFIER_USER,
   READER_USER,

@@ -1,7 +1,7 @@
+import { deriveSecrets } from '../../../../../src/base/config/secrets.ts'
+import type { InstallPaths } from '../../../../../src/base/platform/paths.ts'
 import type { KeyFiles } from '../../../../../src/cluster/control/act/cluster-key-store.ts'
 import type { RedisFiles } from '../../../../../src/cluster/control/environment.ts'
-import { deriveSecrets } from '../../../../../src/config/secrets.ts'
-import type { InstallPaths } from '../../../../../src/platform/paths.ts'
 import type { FakeProcess } from './fake-process.ts'
 import { EMPTY } from './redis.ts'
 

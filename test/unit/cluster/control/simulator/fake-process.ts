@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../../src/platform/clock.ts'
+import type { Clock } from '../../../../../src/base/platform/clock.ts'
 import type { ModelServer } from './server.ts'
 
 const KILLED = new Error('the process was killed')

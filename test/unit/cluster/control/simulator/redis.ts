@@ -1,7 +1,7 @@
+import type { ClusterSecrets } from '../../../../../src/base/config/secrets.ts'
 import { PEER_PORT } from '../../../../../src/cluster/definitions/peer.ts'
 import type { RedisReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import type { RedisConfigParams } from '../../../../../src/cluster/redis/config.ts'
-import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { World } from './world.ts'

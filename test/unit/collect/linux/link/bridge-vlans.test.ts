@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { isInRanges, mergeVlanRanges } from '../../../../../src/text/parse/number-ranges.ts'
+import { isInRanges, mergeVlanRanges } from '../../../../../src/base/text/parse/number-ranges.ts'
 
 it.each([
   [

@@ -1,0 +1,30 @@
+/** Applies NETQ_SERVERS with the operator's own commands, without undoing what the operator did later. */
+import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { readFileIfExists, replaceFile } from '../../base/platform/files.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
+import { runProgram } from './run-command.ts'
+import type { ContainerSettings } from './settings.ts'
+
+/** True until this server has had a server list. From then on, the cluster's own list counts. */
+export function isServerListPending({ role, servers }: ContainerSettings, paths: InstallPaths): boolean {
+  return role === 'server' && servers.length > 0 && !existsSync(paths.clusterState)
+}
+
+/** Submits the list to cts-auth, and returns the command's output. */
+export async function submitServerList({ servers }: ContainerSettings, signal: AbortSignal): Promise<string> {
+  return (await runProgram(['netq', 'config', 'ts', 'add', 'server', ...servers], signal)).output
+}
+
+/**
+ * Configures the agent if the variables differ from those that were last applied. Throws if they are refused.
+ * @param appliedPath holds a hash of those, which include the enrollment token
+ */
+export async function configureAgent(settings: ContainerSettings, appliedPath: string): Promise<void> {
+  const args = [...settings.servers, ...settings.agentOptions]
+  const digest = createHash('sha256').update(args.join(' ')).digest('hex')
+  if (settings.servers.length === 0 || readFileIfExists(appliedPath) === digest) return
+  const { ok, output } = await runProgram(['netq', 'config', 'add', 'server', ...args])
+  if (!ok) throw new Error(`cannot apply NETQ_SERVERS: ${output}`)
+  replaceFile(appliedPath, digest, 0o600)
+}

@@ -1,0 +1,2 @@
+// `netq mcp` loads this bundle into its own process.
+export { serveMcp } from '../../cli/mcp/server.ts'

@@ -1,0 +1,2 @@
+// `netq test profile` loads this bundle into its own process.
+export { parseProfileFile, testProfilesOnWalk } from '../../poller/snmp/profile-trial.ts'

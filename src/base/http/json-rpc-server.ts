@@ -1,0 +1,32 @@
+import { createServer, type Server } from 'node:http'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../messages/problem.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import { readBodyText } from '../platform/net/body.ts'
+
+/**
+ * Creates the server for a daemon's private unix socket, the counterpart of `callDaemon`.
+ * @param route receives an empty text if the body is too large
+ */
+export function createJsonRpcServer(
+  maxRequestBytes: number,
+  log: Logger,
+  route: (url: string | undefined, text: string) => object | Promise<object>,
+): Server {
+  return createServer(async (request, response) => {
+    try {
+      const result = await route(request.url, (await readBodyText(request, maxRequestBytes)) ?? '')
+      response.setHeader('content-type', 'application/json')
+      response.end(JSON.stringify(result))
+    } catch (error) {
+      const isBug = isProgrammingError(error)
+      if (isBug) log.error(`internal error while handling a request: ${describeUnexpectedError(error)}`)
+      const message = errorMessage(error)
+      const problem = isBug
+        ? createProblem(500, 'internal-error', message)
+        : createProblem(503, 'unavailable', message)
+      response.statusCode = problem.status
+      response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
+      response.end(JSON.stringify(problem))
+    }
+  })
+}
