@@ -26,8 +26,12 @@ const IDLE_MS = 3000
 const MAX_IDLE_SHARE = 0.2
 /** A random pause keeps the measurements from falling in step with the polls and the churn. */
 const MAX_PAUSE_MS = 5000
-/** The module of `CheckSource`, now and in 0.3.0. */
-const CHECK_SOURCE_PATHS = ['src/detect/alerts/checks/check-source.ts', 'src/notifier/checks/check-source.ts']
+/** The module of `CheckSource`: now, in 0.4.0 and in 0.3.0. */
+const CHECK_SOURCE_PATHS = [
+  'src/detect/alerts/checks/check-source.ts',
+  'src/alerting/checks/check-source.ts',
+  'src/notifier/checks/check-source.ts',
+]
 
 /** A server whose store holds a generated network. */
 export interface SeededServer {

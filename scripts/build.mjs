@@ -1,6 +1,6 @@
 /**
- * Bundles src/app/main/<name>.ts, the lab and the benchmarks into dist/<name>.js (netq.cjs for the CLI), and the
- * web console into dist/web.
+ * Bundles src/app/main/<name>.ts, the lab and the benchmarks into dist/<name>.js (netq.cjs for the CLI), and
+ * the web console into dist/web.
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -9,7 +9,7 @@ export const SLOWEST = [
   'network/oracle',
   'service/hostile-rows',
   'random/cases',
-  'engine/invariants',
+  'alerts/invariants',
   'trace/history-oracle',
   'control/interruptions',
   'control/simulation',

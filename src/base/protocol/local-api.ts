@@ -22,7 +22,7 @@ export const MAX_KEY_FILE_BYTES = 64_000
 
 /** POST /v1/show on netqd: one query, such as `netq [<hostname>] show ...`. */
 export interface QueryRequest {
-  /** The query name (see queries/specs.ts). */
+  /** The query name (see query/definitions/specs.ts). */
   readonly question: string
   /** A hostname, glob or label selector. Absent means all hosts. */
   readonly hostname?: string

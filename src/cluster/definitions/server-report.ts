@@ -93,7 +93,9 @@ const redisReport = z.object({
   engine: optionalField(storeEngineSchema),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   follows: optionalField(safeNameSchema),
-  /** True if it follows that master through the two servers' cts-auth (cluster/peers/replication-relay.ts). */
+  /**
+   * True if it follows that master through the two servers' cts-auth (cluster/peers/replication-relay.ts).
+   */
   isRelayed: optionalField(z.boolean()),
   linkUp: z.boolean(),
   /**
@@ -248,7 +250,7 @@ const redisProcesses = z
   .max(10)
   .transform((processes) => processes.filter((process) => process !== undefined))
 
-/** The fields of a report that are sent as they are. protocol/peer-report.ts encodes the others. */
+/** The fields of a report that are sent as they are. peer-report.ts encodes the others. */
 export const reportFieldsSchema = z.object({
   ip: ipSchema,
   version: safeNameSchema,

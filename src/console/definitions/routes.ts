@@ -1,5 +1,5 @@
 /**
- * The console's own routes. protocol/console-api.ts has their types.
+ * The console's own routes. console-api.ts has their types.
  * The browser bundle imports this file, so it imports nothing.
  */
 

@@ -38,7 +38,7 @@ export const notifierServiceRoute = {
   schema: (z) => z.object({ do: z.enum(['start', 'stop', 'status', 'restart']) }),
 } satisfies AdminRoute
 
-// These two have their schemas in protocol/silences.ts.
+// These two have their schemas in silence-requests.ts.
 // The operations apply them, also to a request by token.
 
 export const addSilenceRoute = {

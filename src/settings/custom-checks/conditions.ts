@@ -25,8 +25,8 @@ export function splitHostPatterns(hosts: string): string[] {
 }
 
 /**
- * Translates a condition as people write it to the stored form (base/text/parse/filter-condition.ts), which every
- * release evaluates. Any one of the resulting conditions must match.
+ * Translates a condition as people write it to the stored form (base/text/parse/filter-condition.ts), which
+ * every release evaluates. Any one of the resulting conditions must match.
  */
 export function parseWrittenCondition(written: string, type: FieldType): ParsedCondition {
   const text = normalizeSpaces(written).trim()

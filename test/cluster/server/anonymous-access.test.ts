@@ -126,7 +126,11 @@ test('9001 refuses every route', async () => {
 })
 
 test('9002 refuses every query and route, except liveness, enrollment and the static OpenAPI document', async () => {
-  const paths = listPathsInSource('query', 'contracts/protocol')
+  const paths = listPathsInSource(
+    'query',
+    'base/protocol',
+    ...['access', 'cluster', 'console', 'detect', 'notifier'].map((name) => `${name}/definitions`),
+  )
   expect(paths).toEqual(
     expect.arrayContaining(['/v1/show', '/v1/latency', '/v1/anonymous-readers', '/metrics']),
   )

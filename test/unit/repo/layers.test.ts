@@ -4,137 +4,119 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-const NETWORK_LAYERS = [
-  'memo',
-  'state',
-  'cabling',
-  'filtering',
-  'forwarding',
-  'graph',
-  'loss',
-  'evaluate',
-  'expectations',
-  'analysis',
-].map((name) => `network/${name}`)
-const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'flows', 'checks', 'monitor'].map(
-  (name) => `validation/${name}`,
+const under = (parent: string, ...names: string[]) => names.map((name) => `${parent}/${name}`)
+
+/** Formatting and parsing, the tables' schemas and the definitions, none of which does I/O. */
+const PURE = ['base/text', 'tables', 'definitions']
+/** What a daemon needs to read its configuration and the store. */
+const DAEMON = [...PURE, 'base/platform', 'base/config', 'store']
+
+/** The model does no I/O, and each of its directories builds on those before it. */
+const MODEL = under(
+  'network',
+  ...['memo', 'state', 'cabling', 'filtering', 'forwarding'],
+  ...['graph', 'loss', 'evaluate', 'expectations', 'analysis'],
 )
+const listModelBelow = (name: string) => MODEL.slice(0, MODEL.indexOf(`network/${name}`))
+const PATH_CHECKS = under('detect', 'check-engine', 'reachability')
+const CHECKS = [...PATH_CHECKS, ...under('detect', 'redundancy', 'flows', 'checks')]
+const CLUSTER = [...under('cluster', 'peers', 'pki', 'redis', 'backup'), 'access/ratelimit']
 
-/**
- * In src/settings, the role of a file is its layer, whichever setting it belongs to: `server` runs only in
- * cts-auth, `cli` only in the CLI, and `shared` anywhere, without I/O.
- */
-function findSettingsRole(file: string): string {
-  if (/\/(server\/|(sections?|handlers)\.ts$)/.test(file)) return 'server'
-  return /\/(cli\/|commands\.ts$)/.test(file) ? 'cli' : 'shared'
-}
-
-/** The directories that each directory may import, besides itself. `contracts` implies `settings/shared`. */
+/** The layers that each layer may import, besides itself. `findLayer` gives the layer of a file. */
 const allowedImports: Record<string, readonly string[]> = {
-  'src/settings/server': [
-    ...['server/api', 'server/audit', 'server/auth', 'server/control'],
-    ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'notifier'],
-    ...['http', 'store', 'grammar', 'contracts', 'tables', 'config', 'platform', 'text'],
-  ],
-  'src/settings/cli': ['cli', 'grammar', 'tables', 'contracts', 'config', 'platform', 'text'],
-  'src/settings/shared': ['contracts', 'tables', 'config', 'text'],
-  'src/cluster/api': [
+  query: [...DAEMON, ...MODEL, ...CHECKS, 'detect/monitor', 'history', 'stats', 'base/grammar', 'base/http'],
+  console: [...PURE, 'cli', 'base/http', 'base/platform'],
+  'cli/mcp': [...PURE, 'cli', 'base/grammar', 'base/platform'],
+  cli: [...PURE, 'settings/cli', ...under('base', 'grammar', 'http', 'config', 'platform')],
+  'settings/cli': [...PURE, 'cli', ...under('base', 'grammar', 'config', 'platform')],
+  'app/container': [...PURE, ...under('base', 'http', 'config', 'platform')],
+
+  api: [
+    ...DAEMON,
+    ...CLUSTER,
     'settings/server',
-    ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
-    ...['server/audit', 'server/auth', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
+    'cluster/control',
+    'access/audit',
+    'access/auth',
+    'base/http',
   ],
-  'src/cluster/control': [
-    ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
-    ...['http', 'store', 'contracts', 'config', 'platform', 'text'],
+  'settings/server': [
+    ...[...DAEMON, ...CLUSTER, 'api', 'cluster/control'],
+    ...['access/audit', 'access/auth', 'notifier', 'base/http', 'base/grammar'],
   ],
-  'src/access/ratelimit': ['server/redis', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/cluster/peers': ['server/pki', 'server/redis', 'contracts', 'http', 'platform', 'text'],
-  'src/cluster/pki': ['server/redis', 'contracts', 'http', 'platform', 'text'],
-  'src/cluster/redis': ['store', 'contracts', 'config', 'platform', 'text'],
-  'src/cluster/probes': ['store', 'contracts', 'tables', 'text'],
-  'src/cluster/pollers': ['store', 'contracts', 'platform', 'text'],
-  'src/access/logins': ['server/redis', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/cluster/hosts': ['network/graph', 'network/expectations', 'store', 'contracts'],
-  'src/access/audit': ['notifier', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/access/auth': ['server/audit', 'http', 'contracts', 'platform', 'text'],
-  'src/cluster/backup': ['store', 'contracts', 'config', 'platform', 'text'],
-  'src/cluster/health': ['http', 'store', 'contracts', 'tables', 'platform', 'text'],
-  'src/collect': ['contracts', 'tables', 'platform', 'text'],
-  'src/agent': ['collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
-  'src/poller': ['agent', 'collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
-  'src/detect/alerts': [
-    'notifier',
-    'network/cabling',
-    'http',
-    'store',
-    'contracts',
-    'tables',
-    'config',
-    'platform',
-    'text',
-  ],
-  'src/notifier': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
-  'src/app/container': ['http', 'contracts', 'config', 'platform', 'text'],
-  'src/cluster/support': ['contracts', 'http', 'store', 'config', 'platform'],
-  'src/stats': ['http', 'store', 'contracts', 'config', 'platform', 'text'],
-  'src/history': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
-  // The model does no I/O, and each of its directories builds on those before it.
-  'src/network/memo': [],
-  'src/network/state': ['network/memo', 'contracts', 'tables', 'text'],
-  'src/network/cabling': ['network/memo', 'network/state', 'contracts', 'tables', 'text'],
-  'src/network/filtering': ['network/memo', 'tables', 'text'],
-  'src/network/forwarding': [
-    'network/memo',
-    'network/state',
-    'network/cabling',
-    'network/filtering',
-    'contracts',
-    'tables',
-    'text',
-  ],
-  'src/network/graph': [...NETWORK_LAYERS.slice(0, -4), 'contracts', 'tables', 'text'],
-  'src/network/loss': [...NETWORK_LAYERS.slice(0, -3), 'contracts', 'tables', 'text'],
-  'src/network/evaluate': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
-  'src/network/expectations': [...NETWORK_LAYERS.slice(0, -1), 'contracts', 'tables', 'text'],
-  'src/network/analysis': [...NETWORK_LAYERS, 'contracts', 'tables', 'text'],
-  'src/detect/check-engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],
-  'src/detect/reachability': [...NETWORK_LAYERS, 'validation/engine', 'contracts', 'tables', 'text'],
-  'src/detect/redundancy': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'tables', 'text'],
-  'src/detect/flows': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'contracts', 'tables', 'text'],
-  'src/detect/checks': [
-    ...[...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 4)],
-    ...['history', 'store', 'contracts', 'tables', 'text'],
-  ],
-  'src/detect/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'contracts', 'tables', 'text'],
-  'src/query': [
-    ...NETWORK_LAYERS,
-    ...VALIDATION_LAYERS,
-    'history',
-    'stats',
-    'store',
-    'grammar',
-    'http',
-    'contracts',
-    'tables',
-    'config',
-    'platform',
-    'text',
-  ],
-  'src/console': ['cli', 'http', 'contracts', 'platform', 'text'],
-  'src/cli/mcp': ['cli', 'grammar', 'tables', 'contracts', 'platform', 'text'],
-  'src/cli': ['settings/cli', 'grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
-  'src/store': ['contracts', 'tables', 'config', 'platform', 'text'],
-  'src/base/http': ['contracts', 'platform', 'text'],
-  'src/base/config': ['platform', 'text'],
-  'src/contracts': ['tables', 'text'],
-  'src/base/grammar': ['tables', 'text'],
-  'src/tables': ['text'],
-  'src/base/platform': ['text'],
-  'src/base/text': [],
+  'cluster/control': [...DAEMON, ...CLUSTER, 'base/http'],
+  'cluster/peers': [...PURE, 'cluster/pki', 'cluster/redis', 'base/http', 'base/platform'],
+  'cluster/pki': [...PURE, 'cluster/redis', 'base/http', 'base/platform'],
+  'cluster/redis': DAEMON,
+  'cluster/backup': DAEMON,
+  'cluster/health': [...PURE, 'store', 'base/http', 'base/platform'],
+  'cluster/probes': [...PURE, 'store'],
+  'cluster/pollers': [...PURE, 'store', 'base/platform'],
+  'cluster/hosts': [...PURE, 'network/graph', 'network/expectations', 'store'],
+  'cluster/support': ['definitions', 'store', ...under('base', 'http', 'config', 'platform')],
+  'access/auth': [...PURE, 'access/audit', 'base/http', 'base/platform'],
+  'access/audit': [...DAEMON, 'notifier'],
+  'access/logins': [...DAEMON, 'cluster/redis'],
+  'access/ratelimit': [...DAEMON, 'cluster/redis', 'base/http'],
+
+  alerting: [...DAEMON, 'notifier', 'network/cabling', 'base/http'],
+  'detect/monitor': [...PURE, ...MODEL, ...CHECKS, 'store'],
+  'detect/checks': [...PURE, ...MODEL, ...CHECKS, 'history', 'store'],
+  'detect/flows': [...PURE, ...MODEL, ...PATH_CHECKS],
+  'detect/redundancy': ['base/text', 'tables', ...MODEL, ...PATH_CHECKS],
+  'detect/reachability': [...PURE, ...MODEL, 'detect/check-engine'],
+  'detect/check-engine': [...PURE, ...MODEL, 'history'],
+
+  notifier: [...DAEMON, 'base/http'],
+  history: [...DAEMON, 'base/http'],
+  stats: [...DAEMON, 'base/http'],
+  poller: [...DAEMON, 'agent', 'collect', 'base/http'],
+  agent: [...DAEMON, 'collect', 'base/http'],
+  collect: [...PURE, 'base/platform'],
+
+  'network/analysis': [...PURE, ...listModelBelow('analysis')],
+  'network/expectations': [...PURE, ...listModelBelow('expectations')],
+  'network/evaluate': [...PURE, ...listModelBelow('evaluate')],
+  'network/loss': [...PURE, ...listModelBelow('loss')],
+  'network/graph': [...PURE, ...listModelBelow('graph')],
+  'network/forwarding': [...PURE, ...listModelBelow('forwarding')],
+  'network/filtering': ['base/text', 'tables', 'network/memo'],
+  'network/cabling': [...PURE, ...listModelBelow('cabling')],
+  'network/state': [...PURE, 'network/memo'],
+  'network/memo': [],
+
+  store: DAEMON,
+  'settings/shared': [...PURE, 'base/config'],
+  definitions: PURE,
+  tables: ['base/text'],
+  'base/http': ['definitions', 'base/platform', 'base/text'],
+  'base/grammar': ['tables', 'base/text'],
+  'base/config': ['base/platform', 'base/text'],
+  'base/platform': ['base/text'],
+  'base/text': [],
   // The browser can use only code that needs neither Node nor Redis.
-  web: ['contracts', 'text'],
+  web: ['definitions', 'base/text'],
 }
-const wiring = ['src/app/main', 'src/app', 'lab']
+/** These may import anything. */
+const WIRING = ['app', 'lab']
+
+/** The layers that are not one directory, each with the files that belong to it. The first match counts. */
+const LAYERS_BY_ROLE: readonly [layer: string, files: RegExp][] = [
+  ['common', /^src\/(base\/)?[^/]+\.ts$/],
+  ['definitions', /^src\/(\w+\/definitions|base\/messages|base\/protocol)\//],
+  ['api', /^src\/(cluster|access|detect)\/api\//],
+  ['alerting', /^src\/detect\/(alerts|cables|outages|thresholds)\//],
+  ['settings/server', /^src\/settings\/(.*\/)?(server\/|(sections?|handlers)\.ts$)/],
+  ['settings/cli', /^src\/settings\/(.*\/)?(cli\/|commands\.ts$)/],
+  ['settings/shared', /^src\/settings\//],
+]
+
+function findLayer(file: string): string {
+  const byRole = LAYERS_BY_ROLE.find(([, files]) => files.test(file))
+  if (byRole) return byRole[0]
+  const [top, child] = file.replace(/^src\//, '').split('/')
+  return `${top}/${child}` in allowedImports ? `${top}/${child}` : top
+}
 
 interface Import {
   readonly from: string
@@ -155,25 +137,13 @@ function listImports(from: string, text: string): Import[] {
   })
 }
 
-/** Layers are the directories of `src`, those of its three divided ones, or a top-level directory. */
-const layerDepth = (file: string) =>
-  /^src\/(server|network|validation)\//.test(file) ? 3 : file.startsWith('src/') ? 2 : 1
-const findLayer = (file: string) =>
-  file.startsWith('src/settings/')
-    ? `src/settings/${findSettingsRole(file)}`
-    : file.split('/', layerDepth(file)).join('/')
-
-const isCommon = (part: string) => /^src\/[^/]+\.ts$/.test(part)
-
 function isUpward({ from, to, typeOnly }: Import): boolean {
-  const part = findLayer(from)
+  const layer = findLayer(from)
   const target = findLayer(to)
-  if (part === target || wiring.includes(part)) return false
-  // Table types and the files directly in src are available to all layers.
-  if ((typeOnly && target === 'src/tables') || isCommon(target)) return false
-  const allowed = allowedImports[part] ?? []
-  if (target === 'src/settings/shared') return part !== 'src/contracts' && !allowed.includes('contracts')
-  return !allowed.some((name) => target === `src/${name}`)
+  if (layer === target || WIRING.includes(layer)) return false
+  if (target === 'common' || (typeOnly && target === 'tables')) return false
+  // What a setting shares counts as a definition.
+  return !allowedImports[layer]?.includes(target === 'settings/shared' ? 'definitions' : target)
 }
 
 /** Returns the import lines of the first cycle, or an empty list. */
@@ -215,9 +185,17 @@ describe('imports', () => {
   })
 
   it('are in directories that have a rule', () => {
-    const known = [...wiring, ...Object.keys(allowedImports)]
-    expect(files.filter((file) => !known.includes(findLayer(file)) && !isCommon(file))).toEqual([])
+    const known = ['common', ...WIRING, ...Object.keys(allowedImports)]
+    expect(files.filter((file) => !known.includes(findLayer(file)))).toEqual([])
   })
+})
+
+it('src has at most 18 directories, and its README explains each', () => {
+  const entries = readdirSync(join(root, 'src'), { withFileTypes: true })
+  const directories = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
+  const readme = readFileSync(join(root, 'src/README.md'), 'utf8')
+  expect(directories.length).toBeLessThanOrEqual(18)
+  expect(directories.filter((name) => !readme.includes(`| \`${name}\` |`))).toEqual([])
 })
 
 describe('single responsibility', () => {
@@ -243,9 +221,12 @@ describe('single responsibility', () => {
   })
 
   it('the model and the checks keep results by identity in one way', () => {
-    expect(listMatching(/^src\/(network|validation)\//, /WeakMap/)).toEqual([
-      'src/network/memo/identity-cache.ts',
-    ])
+    expect(
+      listMatching(
+        /^src\/(network|detect\/(?!alerts|cables|outages|thresholds|api|definitions)[\w-]+)\//,
+        /WeakMap/,
+      ),
+    ).toEqual(['src/network/memo/identity-cache.ts'])
   })
 
   it('the model stamps its changes only in the memo', () => {
@@ -253,7 +234,7 @@ describe('single responsibility', () => {
   })
 
   it('the cts-auth API polls its peers in one module', () => {
-    const commands = files.filter((file) => file.startsWith('src/cluster/api/'))
+    const commands = files.filter((file) => findLayer(file) === 'api')
     const asking = commands.filter((file) =>
       /\.pollPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
     )
@@ -261,8 +242,9 @@ describe('single responsibility', () => {
   })
 
   it('the message catalogs do not import the wire protocols', () => {
+    const protocols = /\/protocol\/|\/definitions\/(?!(engine|blocked-paths)\.ts$)/
     const upward = imports.filter(
-      ({ from, to }) => from.startsWith('src/base/messages/') && to.startsWith('src/base/protocol/'),
+      ({ from, to }) => from.startsWith('src/base/messages/') && protocols.test(to),
     )
     expect(upward.map(({ where }) => where)).toEqual([])
   })
@@ -292,9 +274,9 @@ describe('the layer rules', () => {
     expect(upward('src/cli/a.ts', `import type { x } from '../store/x.ts'`)).toBe(true)
     expect(upward('src/cli/a.ts', `import {\n  x,\n} from '../store/x.ts'`)).toBe(true)
     expect(upward('src/agent/a.ts', `export { x } from '../cli/x.ts'`)).toBe(true)
-    expect(upward('src/tables/a.ts', `import '../platform/x.ts'`)).toBe(true)
-    expect(upward('src/text/a.ts', `const x = await import('../platform/x.ts')`)).toBe(true)
-    expect(upward('src/x.ts', `import { x } from './text/x.ts'`)).toBe(true)
+    expect(upward('src/tables/a.ts', `import '../base/platform/x.ts'`)).toBe(true)
+    expect(upward('src/base/text/a.ts', `const x = await import('../platform/x.ts')`)).toBe(true)
+    expect(upward('src/x.ts', `import { x } from './base/text/x.ts'`)).toBe(true)
     expect(upward('src/store/a.ts', `import { x } from '../../lab/x.ts'`)).toBe(true)
   })
 
@@ -308,25 +290,25 @@ describe('the layer rules', () => {
     expect(upward('src/settings/a/server/b.ts', `import { x } from '../cli/x.ts'`)).toBe(true)
     expect(upward('src/agent/a.ts', `import { x } from '../settings/a/schema.ts'`)).toBe(false)
     expect(upward('src/agent/a.ts', `import { x } from '../settings/a/section.ts'`)).toBe(true)
-    expect(upward('src/text/a.ts', `import { x } from '../settings/a/schema.ts'`)).toBe(true)
+    expect(upward('src/base/text/a.ts', `import { x } from '../../settings/a/schema.ts'`)).toBe(true)
   })
 
   it('allow downward imports', () => {
-    expect(upward('src/app/main/netq.ts', `import { x } from '../cli/x.ts'`)).toBe(false)
+    expect(upward('src/app/main/netq.ts', `import { x } from '../../cli/x.ts'`)).toBe(false)
     expect(upward('src/agent/a.ts', `import { x } from '../store/x.ts'`)).toBe(false)
-    expect(upward('src/platform/a.ts', `import type { Row } from '../tables/table.ts'`)).toBe(false)
-    expect(upward('src/text/a.ts', `import { x } from '../x.ts'`)).toBe(false)
-    expect(upward('src/text/a.ts', `// never import from '../store/x.ts'`)).toBe(false)
+    expect(upward('src/base/platform/a.ts', `import type { Row } from '../../tables/table.ts'`)).toBe(false)
+    expect(upward('src/base/text/a.ts', `import { x } from '../x.ts'`)).toBe(false)
+    expect(upward('src/base/text/a.ts', `// never import from '../../store/x.ts'`)).toBe(false)
   })
 
   it('detect a cycle and name its lines', () => {
     const cycle = [
-      ...listImports('src/text/a.ts', `import { b } from './b.ts'`),
-      ...listImports('src/text/b.ts', `\nimport { a } from './a.ts'`),
+      ...listImports('src/base/text/a.ts', `import { b } from './b.ts'`),
+      ...listImports('src/base/text/b.ts', `\nimport { a } from './a.ts'`),
     ]
     expect(findCycle(cycle)).toEqual([
-      `src/text/a.ts:1: import { b } from './b.ts'`,
-      `src/text/b.ts:2: import { a } from './a.ts'`,
+      `src/base/text/a.ts:1: import { b } from './b.ts'`,
+      `src/base/text/b.ts:2: import { a } from './a.ts'`,
     ])
   })
 })

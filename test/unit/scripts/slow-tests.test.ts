@@ -25,7 +25,7 @@ test('each entry of the table selects a test file', () => {
 })
 
 test('the most specific directory selects the tests, each once', () => {
-  expect(select('src/server/audit/a.ts', 'src/server/audit/b.ts', 'src/query/metrics/c.ts')).toEqual({
+  expect(select('src/access/audit/a.ts', 'src/access/audit/b.ts', 'src/query/metrics/c.ts')).toEqual({
     files: ['test/system/query/prometheus.test.ts', 'test/system/server/audit.test.ts'],
     needsMachines: false,
   })

@@ -39,7 +39,9 @@ export function formatPastedLine(
   return `(${steps.join(' && ')})`
 }
 
-/** In curl's format, for the certificate that base/http/https-certificates.ts selects on the console's port. */
+/**
+ * In curl's format, for the certificate that base/http/https-certificates.ts selects on the console's port.
+ */
 function readConsoleKeyPin(paths: InstallPaths): string {
   const [pem = ''] = [paths.installedCertificate, paths.generatedCertificate, paths.httpsCertificate].flatMap(
     (path) => readIfRegularFile(path) ?? [],
