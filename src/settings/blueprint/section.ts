@@ -18,19 +18,37 @@ import { findCableNameProblem } from './parse.ts'
 import { createExpectedCable, type ExpectedCable } from './schema.ts'
 
 const END_RULE = 'a node and its port, such as leaf01:swp51'
-/** A port may have colons, because it can be a MAC address or a breakout port. */
-const END_PATTERN = /^([^:]+):(.+)$/
+/**
+ * A port may have colons, because it can be a MAC address or a breakout port. A node that has one is quoted.
+ */
+const END_PATTERN = /^("(?:[^"]|"")*"|[^:]+):(.+)$/
 
 /** The far end, then any of ptmd's options: `spine01:swp1 match_type=portdescr,match_hostname=fqdn`. */
-const PEER_PATTERN = /^(.*?)(?: (\w+=.*))?$/s
+const PEER_PATTERN = /^((?:"(?:[^"]|"")*"|[^:]*):(?:"(?:[^"]|"")*"|.*?)|.*?)(?: (\w+=.*))?$/s
 
 const peerSchema = z
   .string('a cable must be written as `leaf01:swp51: spine01:swp1`')
   .describe('the other end, such as spine01:swp1, and any options, such as match_type=portdescr')
 
-const toName = ([node, port]: ExpectedCable): string => `${node}:${port}`
+const quote = (name: string): string => `"${name.replaceAll('"', '""')}"`
+const unquote = (text: string): string =>
+  /^".*"$/s.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text
+
+/** Quotes the names that would otherwise be read as another end, or as an option. */
+function formatEnd(node: string, port: string): string {
+  const nodeText = /^"|:/.test(node) ? quote(node) : node
+  const portText = /^"| \w+=/.test(port) ? quote(port) : port
+  return `${nodeText}:${portText}`
+}
+
+function splitEnd(end: string): [node: string, port: string] {
+  const [, node = '', port = ''] = END_PATTERN.exec(end)?.map((part) => unquote(part.trim())) ?? []
+  return [node, port]
+}
+
+const toName = ([node, port]: ExpectedCable): string => formatEnd(node, port)
 const toPeer = ([, , peer, peerPort, options]: ExpectedCable): string =>
-  `${peer}:${peerPort}${options ? ` ${options}` : ''}`
+  `${formatEnd(peer, peerPort)}${options ? ` ${options}` : ''}`
 
 function splitPeer(text: string): { end: string; options: string } {
   const [, end = '', options = ''] = PEER_PATTERN.exec(text)!
@@ -40,7 +58,7 @@ function splitPeer(text: string): { end: string; options: string } {
 const readCables = (hash: StoredHash): ExpectedCable[] => JSON.parse(hash[BLUEPRINT_FIELD] ?? '[]')
 
 function parseEnd(end: string, subject: string): [node: string, port: string] {
-  const [, node = '', port = ''] = END_PATTERN.exec(end)?.map((part) => part.trim()) ?? []
+  const [node, port] = splitEnd(end)
   if (!node || !port) refuse(`${subject} must be ${END_RULE}`)
   const problem = findCableNameProblem([node, port])
   return problem ? refuse(problem) : [node, port]
@@ -58,11 +76,12 @@ function toCable(name: string, peer: string): ExpectedCable {
 
 /** The spellings of a hostname name the same end. */
 const listEnds = (name: string, peer: string): string[] =>
-  [name, splitPeer(peer).end].map((end) => end.replace(/^[^:]*/, normalizeHostname))
+  [name, splitPeer(peer).end].map(splitEnd).map(([node, port]) => formatEnd(normalizeHostname(node), port))
 
 function normalizeCable(peer: string, name: string): string {
   const cable = toCable(name, peer)
-  if (toName(cable) !== name) refuse(`remove the spaces around the node and the port: ${toName(cable)}`)
+  if (toName(cable) !== name)
+    refuse(`remove the spaces or quotes around the node and the port: ${toName(cable)}`)
   const [near, far] = listEnds(name, toPeer(cable))
   if (near === far) refuse('it is linked to itself; correct one end')
   return toPeer(cable)

@@ -44,12 +44,14 @@ function toRecord(entry: Entry, base: NamedSettingRecord): CheckSuppression {
   return { ...suppression, until: end }
 }
 
+const hasExpired = ({ until }: Entry, now: number): boolean => until !== undefined && Date.parse(until) <= now
+
 /** An ended suppression is no mistake, or a file would become invalid as time passes. */
 function warnOfEnded({ after, listChanged, now }: PlanContext): string[] {
   return listChanged(suppressionsSection).flatMap((name) => {
-    const until = after(suppressionsSection).get(name)?.until
-    if (until === undefined || Date.parse(until) > now) return []
-    return `Warning: suppressions ${name}: it ended at ${until}, and has no effect.`
+    const entry = after(suppressionsSection).get(name)
+    if (!entry || !hasExpired(entry, now)) return []
+    return `Warning: suppressions ${name}: it ended at ${entry.until}, and has no effect.`
   })
 }
 
@@ -63,4 +65,5 @@ export const suppressionsSection: Section<Entry> = defineRecordSection(suppressi
       ? '`for` would start again at each apply. Give the end instead, as in `until: 2030-11-23T15:00:00Z`'
       : undefined,
   listWarnings: warnOfEnded,
+  hasExpired,
 })

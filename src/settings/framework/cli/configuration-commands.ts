@@ -31,7 +31,7 @@ function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 
 export const configurationCommands: AdminCommandSpecs = {
   'export [schema]': {
     summary:
-      'Print the labels, intent, devices, thresholds, channels, filters and settings as one file, or its JSON Schema',
+      'Print the configuration that `apply` takes, such as labels, devices and channels, or its JSON Schema',
     examples: ['netq export'],
     route: exportConfigurationRoute,
     body: ({ schema }) => ({ schema }),

@@ -56,11 +56,14 @@ export async function planConfiguration(
       reader.report(section, '', FOR_ADMINISTRATORS)
       continue
     }
-    if (request.do === 'add' && stored.has(name)) reader.report(section, name, 'this name is taken')
+    const expired = [...stored.keys()].filter((one) => section.hasExpired?.(stored.get(one), inputs.now))
+    if (request.do === 'add' && stored.has(name) && !expired.includes(name))
+      reader.report(section, name, 'this name is taken')
     if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
     section.complete?.(objects, stored)
-    const differences = listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section))
     const { maxObjects = Infinity, builtInCount = 0 } = section
+    for (const one of expired) if (objects.size > maxObjects && !listed.has(one)) objects.delete(one)
+    const differences = listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section))
     // A token may apply an administrator's export, as long as these sections stay as they are.
     if (isForbidden && differences.length > 0) reader.report(section, '', FOR_ADMINISTRATORS)
     else if (objects.size > Math.max(stored.size, maxObjects + builtInCount))

@@ -53,7 +53,7 @@ export async function deleteRecord(
 }
 
 interface RecordSectionParts<T extends NamedSettingRecord, Entry>
-  extends Pick<Section<Entry>, 'summary' | 'findMistake' | 'listWarnings'> {
+  extends Pick<Section<Entry>, 'summary' | 'findMistake' | 'listWarnings' | 'hasExpired'> {
   readonly entrySchema: z.ZodType<Entry>
   toEntry(record: T): Entry
   /** Validates an entry as the command that adds a record does. */

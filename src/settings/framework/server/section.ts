@@ -65,6 +65,8 @@ export interface Section<T = unknown> {
   findMistake?(written: unknown, name: string): string | undefined
   /** Warns of what a valid object may not mean. */
   listDoubts?(written: T): [key: string, doubt: string][]
+  /** True for an object that has no effect any more. It gives way if its name or its place is needed. */
+  hasExpired?(value: T, now: number): boolean
   /** Restores what cannot be deleted, and drops what is redundant. */
   complete?(objects: Map<string, T>, before: Objects<T>): void
   /** @param key empty for a value without fields */

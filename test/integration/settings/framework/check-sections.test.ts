@@ -4,6 +4,7 @@ import { exportDocument, formatDocument } from '../../../../src/settings/framewo
 import { editSection } from '../../../../src/settings/framework/server/edit-loop.ts'
 import { planConfiguration } from '../../../../src/settings/framework/server/plan.ts'
 import { readStoredConfiguration } from '../../../../src/settings/framework/server/stored-configuration.ts'
+import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
 import { readBlueprint } from '../../../../src/store/settings/read.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { createConfigurationApi } from '../../../support/configuration-api.ts'
@@ -19,9 +20,11 @@ const COMMANDS = [
   'add trace name named spine01 from leaf01 interval 1h',
 ]
 const CABLES = [
+  ['aa:bb:cc:dd:ee:ff', 'eth0', 'leaf03', 'swp4'],
   ['leaf01', 'swp51', 'spine01', 'swp1'],
   ['leaf01', 'xe-0/0/1:2', 'server01', '00:02:00:00:00:01'],
   ['leaf02', 'swp1', 'server02', 'to leaf 2', 'match_type=portdescr,match_hostname=fqdn'],
+  ['leaf03', 'swp5', 'aa:bb:cc:dd:ee:01', 'uplink "a" to=leaf03', 'match_type=portdescr'],
 ] as const
 
 let store: ThresholdStore
@@ -122,6 +125,17 @@ blueprint:
   spine01:swp1: Leaf01:swp51
 `)
   expect(changes).toEqual([])
+})
+
+test('a suppression that has ended gives way when its place is needed', async () => {
+  const ended = Array.from(
+    { length: suppressionSetting.maxRecords - 1 },
+    (_, n) => `  old${n}: {check: bgp, until: 2020-01-01T00:00:00Z}`,
+  )
+  await apply(['suppressions:', ...ended].join('\n'))
+  const { changes } = await apply('suppressions: {new: {check: mtu}}')
+  expect(changes.map(({ action }) => action).sort()).toEqual(['add', 'delete'])
+  expect((await exportNow()).suppressions).toMatchObject({ new: { check: 'mtu' }, spare: { check: 'clag' } })
 })
 
 test('a suppression that has ended is stored with a warning', async () => {
