@@ -1,18 +1,19 @@
 import { QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import type { CliCommand } from '../../src/cli/core/command.ts'
 import { REST_PATH_PREFIX } from '../../src/query/definitions/routes.ts'
-import {
-  ACCEPTANCE_PATH_TEMPLATE,
-  ACKNOWLEDGMENT_PATH_TEMPLATE,
-} from '../../src/query/rest/acknowledgment.ts'
-import { CHANGE_PATH_TEMPLATE } from '../../src/query/rest/change-gate.ts'
-import {
-  CONFIGURATION_PATH,
-  CONFIGURATION_SCHEMA_PATH,
-  OBJECT_PATH_TEMPLATE,
-} from '../../src/query/rest/configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
-import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from '../../src/query/rest/silences.ts'
+import {
+  acceptanceRoute,
+  acknowledgmentRoute,
+  changeBeginRoute,
+  changeEndRoute,
+  changeRoute,
+  configurationObjectRoute,
+  configurationRoute,
+  configurationSchemaRoute,
+  silenceRoute,
+  silencesRoute,
+} from '../../src/query/rest/write-routes.ts'
 import { getBareUsage, getCommandName, listDocumentedCommands, QUERY_SECTIONS } from './cli.ts'
 import {
   assignToSections,
@@ -88,8 +89,8 @@ export function renderRestApiPage(): string {
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
-  const acceptance = paths[ACCEPTANCE_PATH_TEMPLATE]!.post!
-  const acknowledgment = paths[ACKNOWLEDGMENT_PATH_TEMPLATE]!
+  const acceptance = paths[acceptanceRoute.path]!.post!
+  const acknowledgment = paths[acknowledgmentRoute.path]!
   const members = getResultMembers(queries[0]!.operation)
   return page(
     'REST API reference',
@@ -139,53 +140,53 @@ export function renderRestApiPage(): string {
     ),
     sections.flatMap(({ title, items }) => [`## ${title}`, ...items.flatMap(renderEndpoint)]),
     '## Acknowledgments',
-    `### POST ${ACKNOWLEDGMENT_PATH_TEMPLATE}`,
+    `### POST ${acknowledgmentRoute.path}`,
     prose(`${toSentence(acknowledgment.post!.summary)} Command: \`netq ack alert\`. The optional body is
       \`{"comment": "text"}\`. The result has \`id\`, \`state\` and \`acknowledgment\`.
       ${acknowledgment.post!.description}`),
-    `### DELETE ${ACKNOWLEDGMENT_PATH_TEMPLATE}`,
+    `### DELETE ${acknowledgmentRoute.path}`,
     prose(`${toSentence(acknowledgment.delete!.summary)} Command: \`netq unack alert\`.
       ${acknowledgment.delete!.description}`),
-    `### POST ${ACCEPTANCE_PATH_TEMPLATE}`,
+    `### POST ${acceptanceRoute.path}`,
     prose(`${toSentence(acceptance.summary)} Command: \`netq accept alert\`. The body and the result are those
       of an acknowledgment, and \`results\` says what was accepted. ${acceptance.description}`),
     '## Change gate',
-    prose(`${paths[CHANGE_PATH_TEMPLATE]!.delete!.description} \`expect\` and \`ignore\` are lists of
+    prose(`${paths[changeRoute.path]!.delete!.description} \`expect\` and \`ignore\` are lists of
       [patterns](../guides/change-gate.md#declare-what-you-expect).`),
-    `### POST ${CHANGE_PATH_TEMPLATE}/begin`,
+    `### POST ${changeBeginRoute.path}`,
     prose(`Command: \`netq change begin\`. The JSON body can have \`nodes\`, \`expect\`, \`ignore\`, \`comment\` and,
       with the scope of that name, \`silence\`.`),
-    `### POST ${CHANGE_PATH_TEMPLATE}/end`,
+    `### POST ${changeEndRoute.path}`,
     prose(`Command: \`netq change end\`. The JSON body can have \`expect\`, \`ignore\`, \`settle\`, \`timeout\` and
       \`again\`. Status 202 means that there is no result yet: repeat the request, with the reply's \`since\` added.
       Status 200 has the report, whose \`state\` is \`passed\`, \`failed\` or \`unknown\`.`),
-    `### DELETE ${CHANGE_PATH_TEMPLATE}`,
+    `### DELETE ${changeRoute.path}`,
     prose('Command: `netq change delete`.'),
     '## Configuration',
-    prose(`${paths[CONFIGURATION_PATH]!.post!.description} Every write accepts \`dry-run=true\`, and lists its
+    prose(`${paths[configurationRoute.path]!.post!.description} Every write accepts \`dry-run=true\`, and lists its
       \`changes\`. See [Configuration as a file](../operations/configuration-file.md).`),
-    `### GET ${CONFIGURATION_PATH}`,
+    `### GET ${configurationRoute.path}`,
     prose(
       'Command: `netq export json`. It omits the suppressions, validations and blueprint, which a token cannot change either.',
     ),
-    `### GET ${CONFIGURATION_SCHEMA_PATH}`,
+    `### GET ${configurationSchemaRoute.path}`,
     prose('Command: `netq export schema`.'),
-    `### POST ${CONFIGURATION_PATH}`,
+    `### POST ${configurationRoute.path}`,
     prose(
       'Command: `netq apply`. The body is the file, as YAML or JSON. `prune=true` deletes what it omits.',
     ),
-    `### PUT ${OBJECT_PATH_TEMPLATE}`,
+    `### PUT ${configurationObjectRoute.path}`,
     prose('Add or replace one object. The JSON body is its value in the file.'),
-    `### DELETE ${OBJECT_PATH_TEMPLATE}`,
+    `### DELETE ${configurationObjectRoute.path}`,
     prose('Delete one object.'),
     '## Silences',
-    `### POST ${SILENCES_PATH}`,
+    `### POST ${silencesRoute.path}`,
     prose(`Start or schedule a silence. Command: \`netq silence\`. The JSON body has \`hostnames\`, either \`for\` or
       \`until\`, and optionally \`from\`, \`interface\` and \`comment\`. The result has the new silence in
-      \`silences\`, and what it matches in \`results\`. ${paths[SILENCES_PATH]!.post!.description}`),
-    `### DELETE ${SILENCE_PATH_TEMPLATE}`,
+      \`silences\`, and what it matches in \`results\`. ${paths[silencesRoute.path]!.post!.description}`),
+    `### DELETE ${silenceRoute.path}`,
     prose(`End or cancel a silence, by its name or its pattern. Command: \`netq unsilence\`. \`silences\` lists
-      those that were removed. ${paths[SILENCE_PATH_TEMPLATE]!.delete!.description}`),
+      those that were removed. ${paths[silenceRoute.path]!.delete!.description}`),
     '## Streaming',
     `### GET ${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}`,
     prose(`${toSentence(stream.summary)} ${stream.description} The required parameter \`question\` is the last

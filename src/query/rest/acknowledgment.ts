@@ -3,24 +3,29 @@ import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import type { RouteInput } from '../../base/protocol/route.ts'
 import { alertByTokenRoute } from '../../detect/definitions/alerts/routes.ts'
 import { BASELINE_QUERY_TIMEOUT_MS } from '../../detect/definitions/baseline-commands.ts'
-import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
+import { acceptanceRoute, acknowledgmentRoute, type RestWriteRoute, toPathPattern } from './write-routes.ts'
 
-export const ACKNOWLEDGMENT_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acknowledgment`
-export const ACCEPTANCE_PATH_TEMPLATE = `${REST_PATH_PREFIX}alerts/{id}/acceptance`
-const PATH_PATTERN = new RegExp(`^${REST_PATH_PREFIX}alerts/([^/]{1,100})/(acknowledgment|acceptance)$`)
+const ALERT_ID = '[^/]{1,100}'
+const ACKNOWLEDGMENT_PATTERN = toPathPattern(acknowledgmentRoute, ALERT_ID)
+const ACCEPTANCE_PATTERN = toPathPattern(acceptanceRoute, ALERT_ID)
 
 type AlertEdit = Pick<RouteInput<typeof alertByTokenRoute>, 'id' | 'do'>
 
 /** Returns undefined for another resource. Throws HttpError for a wrong method. */
-export function parseAlertEdit(method: string | undefined, path: string): AlertEdit | undefined {
-  const [, id, resource] = PATH_PATTERN.exec(path) ?? []
-  if (id === undefined) return undefined
-  if (resource === 'acceptance') {
-    if (method === 'POST') return { id, do: 'accept' }
+export function parseAlertCall(
+  method: string | undefined,
+  path: string,
+): { route: RestWriteRoute; edit: AlertEdit } | undefined {
+  const acceptedId = ACCEPTANCE_PATTERN.exec(path)?.[1]
+  if (acceptedId !== undefined) {
+    if (method === 'POST') return { route: acceptanceRoute, edit: { id: acceptedId, do: 'accept' } }
     throw new HttpError(405, 'only-post', 'An acceptance takes only POST.', { allow: 'POST' })
   }
-  if (method === 'POST' || method === 'DELETE') return { id, do: method === 'POST' ? 'ack' : 'unack' }
+  const id = ACKNOWLEDGMENT_PATTERN.exec(path)?.[1]
+  if (id === undefined) return undefined
+  if (method === 'POST' || method === 'DELETE')
+    return { route: acknowledgmentRoute, edit: { id, do: method === 'POST' ? 'ack' : 'unack' } }
   throw new HttpError(405, 'only-post-or-delete', 'An acknowledgment accepts only POST and DELETE.', {
     allow: 'POST, DELETE',
   })

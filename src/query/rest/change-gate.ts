@@ -1,11 +1,21 @@
 import type { IncomingMessage } from 'node:http'
 import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import { changeByTokenRoute } from '../../detect/definitions/change-gate/routes.ts'
-import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
+import {
+  changeBeginRoute,
+  changeEndRoute,
+  changeRoute,
+  type RestWriteRoute,
+  toPathPattern,
+} from './write-routes.ts'
 
-export const CHANGE_PATH_TEMPLATE = `${REST_PATH_PREFIX}change/{name}`
-const PATH_PATTERN = new RegExp(`^${REST_PATH_PREFIX}change/([^/]+)(?:/(begin|end))?$`)
+const OPERATIONS = [
+  { verb: 'begin', method: 'POST', route: changeBeginRoute },
+  { verb: 'end', method: 'POST', route: changeEndRoute },
+  { verb: 'delete', method: 'DELETE', route: changeRoute },
+].map((operation) => ({ ...operation, pattern: toPathPattern(operation.route) }))
+
 /** cts-auth holds a request to end a change while the network settles. */
 const HOLD_MS = 43_000
 
@@ -14,9 +24,15 @@ interface ChangeGateCall {
   readonly verb: string
 }
 
-export function parseChangeGateCall(method: string | undefined, path: string): ChangeGateCall | undefined {
-  const [, name, verb] = PATH_PATTERN.exec(path) ?? []
-  return name && method === (verb ? 'POST' : 'DELETE') ? { name, verb: verb ?? 'delete' } : undefined
+export function parseChangeGateCall(
+  method: string | undefined,
+  path: string,
+): (ChangeGateCall & { readonly route: RestWriteRoute }) | undefined {
+  for (const operation of OPERATIONS) {
+    const name = operation.method === method && operation.pattern.exec(path)?.[1]
+    if (name) return { name, verb: operation.verb, route: operation.route }
+  }
+  return undefined
 }
 
 /** Begins, ends or deletes a change. cts-auth validates the fields. */

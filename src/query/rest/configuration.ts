@@ -8,19 +8,23 @@ import {
   MAX_CONFIGURATION_BYTES,
 } from '../../settings/framework/configuration.ts'
 import { configurationByTokenRoute } from '../../settings/framework/routes.ts'
-import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeText } from './forward-change.ts'
+import {
+  configurationObjectRoute,
+  configurationRoute,
+  configurationSchemaRoute,
+  type RestWriteRoute,
+  toPathPattern,
+} from './write-routes.ts'
 
-export const CONFIGURATION_PATH = `${REST_PATH_PREFIX}configuration`
-export const CONFIGURATION_SCHEMA_PATH = `${CONFIGURATION_PATH}/schema`
-export const OBJECT_PATH_TEMPLATE = `${CONFIGURATION_PATH}/{section}/{name}`
-const OBJECT_PATH_PATTERN = new RegExp(`^${CONFIGURATION_PATH}/([^/]+)/([^/]+)$`)
+const OBJECT_PATH_PATTERN = toPathPattern(configurationObjectRoute)
 
-export function isConfigurationCall(method: string | undefined, path: string): boolean {
-  if (method === 'PUT' || method === 'DELETE') return OBJECT_PATH_PATTERN.test(path)
-  return path === CONFIGURATION_PATH
-    ? method === 'GET' || method === 'POST'
-    : method === 'GET' && path === CONFIGURATION_SCHEMA_PATH
+export function findConfigurationRoute(method: string | undefined, path: string): RestWriteRoute | undefined {
+  if ((method === 'PUT' || method === 'DELETE') && OBJECT_PATH_PATTERN.test(path))
+    return configurationObjectRoute
+  if ((method === 'GET' || method === 'POST') && path === configurationRoute.path) return configurationRoute
+  if (method === 'GET' && path === configurationSchemaRoute.path) return configurationSchemaRoute
+  return undefined
 }
 
 function refuse(problem: string): never {
@@ -35,7 +39,7 @@ export async function forwardConfigurationCall(
 ): Promise<HttpReply> {
   const change =
     incoming.method === 'GET'
-      ? { schema: url.pathname === CONFIGURATION_SCHEMA_PATH }
+      ? { schema: url.pathname === configurationSchemaRoute.path }
       : { request: toRequest(incoming.method!, url, await readChangeText(incoming, MAX_CONFIGURATION_BYTES)) }
   return forwardChange(ctsAuthSocket, incoming, {
     route: configurationByTokenRoute,

@@ -24,13 +24,14 @@ import {
   type TokenAuthenticatorDeps,
   type TokenGrant,
 } from '../service/token-authenticator.ts'
-import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
+import { forwardAcknowledgment, parseAlertCall } from './acknowledgment.ts'
 import { forwardChangeGateCall, parseChangeGateCall } from './change-gate.ts'
-import { forwardConfigurationCall, isConfigurationCall } from './configuration.ts'
+import { findConfigurationRoute, forwardConfigurationCall } from './configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams } from './routes.ts'
-import { forwardSilenceChange, isSilenceChange } from './silences.ts'
+import { findSilenceRoute, forwardSilenceChange } from './silences.ts'
 import type { QueryWatchManager } from './watch.ts'
+import { type RestWriteRoute, silencesRoute } from './write-routes.ts'
 
 /** Rate limit per token. The burst can be large, because the queue limits concurrency. */
 const TOKEN_BURST = 100
@@ -99,31 +100,38 @@ class RestHandler {
     return grant
   }
 
+  /** Like `admit`, but the token must also have the route's scope. */
+  private async admitWrite(incoming: IncomingMessage, { scope }: RestWriteRoute): Promise<TokenGrant> {
+    const grant = await this.admit(incoming)
+    this.tokens.requireScopes(incoming, grant, [scope])
+    return grant
+  }
+
   /** Returns undefined unless the request is one for cts-auth that this listener serves. */
   private async forwardWrite(incoming: IncomingMessage, url: URL): Promise<HttpReply | undefined> {
     const { ctsAuthSocket } = this.deps
     if (!ctsAuthSocket) return undefined
     const path = url.pathname
-    if (isConfigurationCall(incoming.method, path)) {
-      this.tokens.requireScopes(incoming, await this.admit(incoming), ['configure'])
+    const configurationRoute = findConfigurationRoute(incoming.method, path)
+    if (configurationRoute) {
+      await this.admitWrite(incoming, configurationRoute)
       return forwardConfigurationCall(ctsAuthSocket, incoming, url)
     }
-    const edit = parseAlertEdit(incoming.method, path)
-    if (edit) {
-      const scope = edit.do === 'accept' ? 'accept' : 'acknowledge'
-      this.tokens.requireScopes(incoming, await this.admit(incoming), [scope])
-      return forwardAcknowledgment(ctsAuthSocket, incoming, edit)
+    const alertCall = parseAlertCall(incoming.method, path)
+    if (alertCall) {
+      await this.admitWrite(incoming, alertCall.route)
+      return forwardAcknowledgment(ctsAuthSocket, incoming, alertCall.edit)
     }
-    if (isSilenceChange(incoming.method, path)) {
-      this.tokens.requireScopes(incoming, await this.admit(incoming), ['silence'])
+    const silenceRoute = findSilenceRoute(incoming.method, path)
+    if (silenceRoute) {
+      await this.admitWrite(incoming, silenceRoute)
       return forwardSilenceChange(ctsAuthSocket, incoming, path)
     }
-    const call = parseChangeGateCall(incoming.method, path)
-    if (!call) return undefined
-    const grant = await this.admit(incoming)
-    this.tokens.requireScopes(incoming, grant, ['change'])
-    return forwardChangeGateCall(ctsAuthSocket, incoming, call, () =>
-      this.tokens.requireScopes(incoming, grant, ['silence']),
+    const changeCall = parseChangeGateCall(incoming.method, path)
+    if (!changeCall) return undefined
+    const grant = await this.admitWrite(incoming, changeCall.route)
+    return forwardChangeGateCall(ctsAuthSocket, incoming, changeCall, () =>
+      this.tokens.requireScopes(incoming, grant, [silencesRoute.scope]),
     )
   }
 

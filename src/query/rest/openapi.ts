@@ -25,11 +25,20 @@ import { DOCUMENT_FORMATS, type DocumentFormat } from '../definitions/document-f
 import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { SILENCE_FIELDS } from '../show/silences.ts'
 import { SITE_PARAMETER, SITE_RESULT_FIELDS, SITE_ROW_FIELDS, siteStatusComponent } from '../sites/schema.ts'
-import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
-import { CHANGE_PATH_TEMPLATE } from './change-gate.ts'
-import { CONFIGURATION_PATH, CONFIGURATION_SCHEMA_PATH, OBJECT_PATH_TEMPLATE } from './configuration.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, type RestRoute } from './routes.ts'
-import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from './silences.ts'
+import {
+  acceptanceRoute,
+  acknowledgmentRoute,
+  changeBeginRoute,
+  changeEndRoute,
+  changeRoute,
+  configurationObjectRoute,
+  configurationRoute,
+  configurationSchemaRoute,
+  type RestWriteRoute,
+  silenceRoute,
+  silencesRoute,
+} from './write-routes.ts'
 
 /** Error responses that all endpoints share, by status. */
 const PROBLEM_DESCRIPTIONS = {
@@ -122,11 +131,17 @@ function buildStreamOperation(names: readonly string[]): object {
   }
 }
 
+const describeScope = ({ scope }: RestWriteRoute): string => `Needs an API token with the scope \`${scope}\`.`
+
 function buildAlertPaths(): object {
-  const describe = (scope: string, remark: string, fields: Parameters<typeof createObjectSchema>[0]) => {
+  const describe = (
+    route: RestWriteRoute,
+    remark: string,
+    fields: Parameters<typeof createObjectSchema>[0],
+  ) => {
     const schema = createObjectSchema({ id: stringSchema, ...fields, acknowledgment: acknowledgmentSchema })
     return {
-      description: `Needs an API token with the scope \`${scope}\`. ${remark}`,
+      description: `${describeScope(route)} ${remark}`,
       parameters: [{ name: 'id', in: 'path', required: true, schema: stringSchema }],
       responses: {
         200: { description: 'The change is replicated.', content: { 'application/json': { schema } } },
@@ -137,7 +152,7 @@ function buildAlertPaths(): object {
       },
     }
   }
-  const shared = describe('acknowledge', 'Repeating the request is harmless.', {
+  const shared = describe(acknowledgmentRoute, 'Repeating the request is harmless.', {
     state: createEnumSchema('firing', 'acknowledged'),
   })
   const body = createObjectSchema({ comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS } })
@@ -148,15 +163,15 @@ function buildAlertPaths(): object {
     sentence: stringSchema,
   })
   return {
-    [ACKNOWLEDGMENT_PATH_TEMPLATE]: {
+    [acknowledgmentRoute.path]: {
       post: { operationId: 'ack-alert', summary: 'Acknowledge a firing alert', ...shared, requestBody },
       delete: { operationId: 'unack-alert', summary: 'Remove the acknowledgment of an alert', ...shared },
     },
-    [ACCEPTANCE_PATH_TEMPLATE]: {
+    [acceptanceRoute.path]: {
       post: {
         operationId: 'accept-alert',
         summary: 'Close a firing alert by accepting the present state',
-        ...describe('accept', 'It cannot be undone.', {
+        ...describe(acceptanceRoute, 'It cannot be undone.', {
           state: createEnumSchema('resolved', 'acknowledged'),
           results: { type: 'array', items: message },
         }),
@@ -169,10 +184,16 @@ function buildAlertPaths(): object {
 function buildChangeGatePaths(report: RestRoute): object {
   const toContent = (schema: JsonSchema) => ({ content: { 'application/json': { schema } } })
   const results = createObjectSchema({ results: { type: 'array', items: messageJsonSchema } })
-  const describe = (verb: string, summary: string, fields?: object, responses?: object) => ({
+  const describe = (
+    route: RestWriteRoute,
+    verb: string,
+    summary: string,
+    fields?: object,
+    responses?: object,
+  ) => ({
     operationId: `change-${verb}`,
     summary,
-    description: 'Needs an API token with the scope `change`. The request can be repeated on any server.',
+    description: `${describeScope(route)} The request can be repeated on any server.`,
     parameters: [{ name: 'name', in: 'path', required: true, schema: stringSchema }],
     ...(fields && { requestBody: { required: false, ...toContent(createObjectSchema(fields)) } }),
     responses: {
@@ -187,23 +208,27 @@ function buildChangeGatePaths(report: RestRoute): object {
   const patterns = { type: 'array', items: { ...stringSchema, description: '`<kind>[@<nodes>][:<what>]`' } }
   const declarations = { expect: patterns, ignore: patterns }
   const duration = { ...stringSchema, description: 'a duration such as 90s' }
-  const silence = { ...stringSchema, description: 'a duration such as 2h; needs the scope `silence`' }
+  const silence = {
+    ...stringSchema,
+    description: `a duration such as 2h; needs the scope \`${silencesRoute.scope}\``,
+  }
   const settling = createObjectSchema({
     state: createEnumSchema('settling'),
     since: numberSchema,
     reason: stringSchema,
   })
   return {
-    [`${CHANGE_PATH_TEMPLATE}/begin`]: {
-      post: describe('begin', 'Begin a planned change', {
+    [changeBeginRoute.path]: {
+      post: describe(changeBeginRoute, 'begin', 'Begin a planned change', {
         nodes: stringSchema,
         silence,
         ...declarations,
         comment: stringSchema,
       }),
     },
-    [`${CHANGE_PATH_TEMPLATE}/end`]: {
+    [changeEndRoute.path]: {
       post: describe(
+        changeEndRoute,
         'end',
         'End a planned change once the network has settled',
         { ...declarations, settle: duration, timeout: duration, again: booleanSchema, since: numberSchema },
@@ -219,7 +244,7 @@ function buildChangeGatePaths(report: RestRoute): object {
         },
       ),
     },
-    [CHANGE_PATH_TEMPLATE]: { delete: describe('delete', 'Abandon or delete a planned change') },
+    [changeRoute.path]: { delete: describe(changeRoute, 'delete', 'Abandon or delete a planned change') },
   }
 }
 
@@ -228,7 +253,7 @@ function buildConfigurationPaths(): object {
   const document = {
     type: 'object',
     additionalProperties: true,
-    description: `See ${CONFIGURATION_SCHEMA_PATH}.`,
+    description: `See ${configurationSchemaRoute.path}.`,
   }
   const value = { type: ['string', 'null'] }
   const field = createObjectSchema({ key: stringSchema, before: value, after: value })
@@ -259,10 +284,16 @@ function buildConfigurationPaths(): object {
     ...['section', 'name'].map((name) => ({ name, in: 'path', required: true, schema: stringSchema })),
     toFlag('dry-run'),
   ]
-  const describe = (operationId: string, summary: string, schema: object, parameters: object[] = []) => ({
+  const describe = (
+    route: RestWriteRoute,
+    operationId: string,
+    summary: string,
+    schema: object,
+    parameters: object[] = [],
+  ) => ({
     operationId,
     summary,
-    description: 'Needs an API token with the scope `configure`.',
+    description: describeScope(route),
     parameters,
     responses: {
       200: { description: 'The result.', content: toContent(schema) },
@@ -272,24 +303,33 @@ function buildConfigurationPaths(): object {
     },
   })
   return {
-    [CONFIGURATION_PATH]: {
+    [configurationRoute.path]: {
       get: describe(
+        configurationRoute,
         'export',
         'Export the configuration, without its secrets and the sections for administrators',
         document,
       ),
       post: {
-        ...describe('apply', 'Apply all of a file, or nothing', result, ['dry-run', 'prune'].map(toFlag)),
+        ...describe(
+          configurationRoute,
+          'apply',
+          'Apply all of a file, or nothing',
+          result,
+          ['dry-run', 'prune'].map(toFlag),
+        ),
         requestBody: { required: true, content: { ...toContent(document), 'application/yaml': {} } },
       },
     },
-    [CONFIGURATION_SCHEMA_PATH]: { get: describe('export-schema', "Get the file's JSON Schema", document) },
-    [OBJECT_PATH_TEMPLATE]: {
+    [configurationSchemaRoute.path]: {
+      get: describe(configurationSchemaRoute, 'export-schema', "Get the file's JSON Schema", document),
+    },
+    [configurationObjectRoute.path]: {
       put: {
-        ...describe('set-object', 'Add or replace one object', result, target),
+        ...describe(configurationObjectRoute, 'set-object', 'Add or replace one object', result, target),
         requestBody: { required: true, content: toContent({}) },
       },
-      delete: describe('delete-object', 'Delete one object', result, target),
+      delete: describe(configurationObjectRoute, 'delete-object', 'Delete one object', result, target),
     },
   }
 }
@@ -299,8 +339,8 @@ function buildSilencePaths(query: RestRoute): object {
     silences: { type: 'array', items: createObjectSchema(SILENCE_FIELDS) },
     results: { type: 'array', items: messageJsonSchema },
   })
-  const shared = {
-    description: 'Needs an API token with the scope `silence`.',
+  const describe = (route: RestWriteRoute) => ({
+    description: describeScope(route),
     responses: {
       200: { description: 'The change is in effect.', content: { 'application/json': { schema } } },
       ...problemResponseRefs,
@@ -308,7 +348,7 @@ function buildSilencePaths(query: RestRoute): object {
       409: buildProblemResponse('A server runs an older release.'),
       413: buildProblemResponse('The body is too large.'),
     },
-  }
+  })
   const time = { type: ['string', 'number'], description: 'a timestamp, or seconds since the epoch' }
   const body = createObjectSchema({
     hostnames: {
@@ -325,18 +365,23 @@ function buildSilencePaths(query: RestRoute): object {
   const content = { 'application/json': { schema: { ...body, required: ['hostnames'] } } }
   const parameters = [{ name: 'name', in: 'path', required: true, schema: stringSchema }]
   return {
-    [SILENCES_PATH]: {
+    [silencesRoute.path]: {
       get: buildOperation(query),
       post: {
         operationId: 'silence',
         summary: 'Start or schedule a silence',
-        ...shared,
+        ...describe(silencesRoute),
         parameters: [],
         requestBody: { required: true, content },
       },
     },
-    [SILENCE_PATH_TEMPLATE]: {
-      delete: { operationId: 'unsilence', summary: 'End or cancel a silence', ...shared, parameters },
+    [silenceRoute.path]: {
+      delete: {
+        operationId: 'unsilence',
+        summary: 'End or cancel a silence',
+        ...describe(silenceRoute),
+        parameters,
+      },
     },
   }
 }

@@ -2,14 +2,17 @@ import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
 import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import { silenceByTokenRoute } from '../../notifier/definitions/routes.ts'
-import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
+import { type RestWriteRoute, silenceRoute, silencesRoute, toPathPattern } from './write-routes.ts'
 
-export const SILENCES_PATH = `${REST_PATH_PREFIX}silences`
-export const SILENCE_PATH_TEMPLATE = `${SILENCES_PATH}/{name}`
+/** The name is the rest of the path, even if it has slashes. cts-auth rejects an empty one. */
+const SILENCE_PATTERN = toPathPattern(silenceRoute, '.*')
 
-export const isSilenceChange = (method: string | undefined, path: string): boolean =>
-  method === 'POST' ? path === SILENCES_PATH : method === 'DELETE' && path.startsWith(`${SILENCES_PATH}/`)
+export function findSilenceRoute(method: string | undefined, path: string): RestWriteRoute | undefined {
+  if (method === 'POST' && path === silencesRoute.path) return silencesRoute
+  if (method === 'DELETE' && SILENCE_PATTERN.test(path)) return silenceRoute
+  return undefined
+}
 
 /** Adds or ends a silence. cts-auth validates the fields. */
 export async function forwardSilenceChange(
@@ -23,10 +26,9 @@ export async function forwardSilenceChange(
       'The request takes no query, and its body must be a JSON object such as {"hostnames": "leaf01", "for": "2h"}. Nothing was changed.'
     throw new HttpError(400, 'bad-parameter', detail)
   }
-  const name = decodePercents(path.slice(SILENCES_PATH.length + 1))
   const change =
     incoming.method === 'POST'
       ? { do: 'silence', request: body }
-      : { do: 'unsilence', request: { ...body, name } }
+      : { do: 'unsilence', request: { ...body, name: decodePercents(SILENCE_PATTERN.exec(path)![1]!) } }
   return forwardChange(ctsAuthSocket, incoming, { route: silenceByTokenRoute, change })
 }

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest'
 import { forwardAcknowledgment } from '../../../../src/query/rest/acknowledgment.ts'
 import { forwardChangeGateCall } from '../../../../src/query/rest/change-gate.ts'
 import { forwardConfigurationCall } from '../../../../src/query/rest/configuration.ts'
-import { forwardSilenceChange, SILENCES_PATH } from '../../../../src/query/rest/silences.ts'
+import { forwardSilenceChange } from '../../../../src/query/rest/silences.ts'
+import { silencesRoute } from '../../../../src/query/rest/write-routes.ts'
 
 const SOCKET = '/nonexistent/cts-auth.sock'
 const OBJECT_URL = new URL('https://localhost/api/v1/configuration/labels/a')
@@ -17,7 +18,7 @@ function createFakeRequest(method: string, levels: number): IncomingMessage {
 
 test.each([
   ['an object', () => forwardConfigurationCall(SOCKET, createFakeRequest('PUT', 100_000), OBJECT_URL)],
-  ['a silence', () => forwardSilenceChange(SOCKET, createFakeRequest('POST', 4000), SILENCES_PATH)],
+  ['a silence', () => forwardSilenceChange(SOCKET, createFakeRequest('POST', 4000), silencesRoute.path)],
   ['a comment', () => forwardAcknowledgment(SOCKET, createFakeRequest('POST', 4000), { id: '1', do: 'ack' })],
   [
     'a change',
