@@ -9,7 +9,7 @@ import {
   acknowledgmentOutcomeSchema,
 } from '../../detect/definitions/alerts/acknowledgment.ts'
 import { apiTokenSetting } from '../api-tokens/schema.ts'
-import { deviceEditResultSchema, deviceEditSchema } from '../devices/device-edits.ts'
+import { deviceEditResultSchema, deviceEditSchema } from '../devices/peer-routes.ts'
 import { ENROLLMENT_MODES } from '../enrollment/modes.ts'
 import { MAX_STORED_LABEL_CHARS } from '../labels/schema.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../limits/schema.ts'
