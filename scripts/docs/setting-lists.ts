@@ -43,7 +43,14 @@ const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
       pattern: /^export function (register\w+Routes)\(/gm,
     },
   ],
-  'sections.ts': [{ name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm }],
+  'sections.ts': [
+    { name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm },
+    {
+      name: 'scalarSettingHooks',
+      file: 'section.ts',
+      pattern: /^export const (\w+): ScalarSettingHooks\b/gm,
+    },
+  ],
   'commands.ts': [
     { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],

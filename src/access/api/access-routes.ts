@@ -5,8 +5,8 @@ import { decommissionHosts } from '../../cluster/api/commands/decommission.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import { isConfirmed, serveCommand } from '../../cluster/api/core/stream-steps.ts'
 import { acceptAgentRoute } from '../../settings/enrollment/routes.ts'
+import { acceptAgents, parseAcceptRequest } from '../../settings/enrollment/server/accept-agents.ts'
 import { decommissionRoute, hardenRoute } from '../definitions/routes.ts'
-import { acceptAgents, parseAcceptRequest } from './enrollment.ts'
 import { hardenCluster } from './harden.ts'
 
 /** Registers the commands that admit hosts, remove them, and lock out the rest. */

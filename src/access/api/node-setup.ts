@@ -11,13 +11,13 @@ import { openLocalStore, replyWithCommandResults } from '../../cluster/api/core/
 import { findServedScript, formatPastedLine } from '../../cluster/api/core/pasted-line.ts'
 import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { findReachableAddress, saveReachableAddress } from '../../cluster/peers/reachable-address.ts'
-import type { EnrollmentToken } from '../../settings/framework/named-setting.ts'
+import type { EnrollmentToken } from '../../settings/enrollment/schema.ts'
+import { createEnrollmentToken } from '../../settings/enrollment/section.ts'
 import type { SettingsDeps } from '../../settings/framework/server/named-settings.ts'
 import { readEnrollmentSettings } from '../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../store/settings/tokens.ts'
 import { INSTALL_SCRIPT, type TokenCheck } from '../definitions/node-setup.ts'
 import { checkEnrollmentTokenRoute, installLineRoute } from '../definitions/routes.ts'
-import { createEnrollmentToken } from './enrollment.ts'
 
 interface NodeSetupDeps extends SettingsDeps {
   readonly paths: InstallPaths

@@ -16,7 +16,7 @@ import { NodeAddresses } from '../../network/expectations/intent/node-addresses.
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../settings/framework/setting-writes.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../settings/framework/configuration.ts'
 import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'

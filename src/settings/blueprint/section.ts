@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../framework/configuration.ts'
 import {
   type EditContext,
   type Objects,
@@ -12,7 +13,6 @@ import {
   type StoredHash,
   toFieldCall,
 } from '../framework/server/section.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../framework/setting-writes.ts'
 import { parsePtmOptions } from './formats/ptm-options.ts'
 import { findCableNameProblem } from './parse.ts'
 import { createExpectedCable, type ExpectedCable } from './schema.ts'

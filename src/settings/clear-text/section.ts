@@ -5,11 +5,18 @@ import type { MasterForwardDeps, SettingView } from '../../cluster/api/core/forw
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { isAnonymousOrAgent, listClients } from '../../store/client/client-list.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
+import type { ScalarSettingHooks } from '../framework/server/section.ts'
 
 const MAX_LISTED_CLIENTS = 10
 
+export const clearTextHooks: ScalarSettingHooks = {
+  name: 'clear-text',
+  requireReady: async (deps, value) => value === 'refused' && requireTlsReady(deps),
+  fetchView: fetchClearTextView,
+}
+
 /** Builds the output of `netq config ts show clear-text`. */
-export async function fetchClearTextView(deps: MasterForwardDeps): Promise<SettingView> {
+async function fetchClearTextView(deps: MasterForwardDeps): Promise<SettingView> {
   const status = await fetchClearTextStatus(deps)
   return { json: () => status, text: () => formatClearTextStatus(status) }
 }

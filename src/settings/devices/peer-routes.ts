@@ -3,7 +3,7 @@ import { safeNameSchema } from '../../base/messages/schemas.ts'
 import { credentialSchema } from './credential.ts'
 import { deviceSchema } from './schema.ts'
 
-export const deviceEditSchema = z.discriminatedUnion('do', [
+const deviceEditSchema = z.discriminatedUnion('do', [
   z.object({ do: z.literal('put-credential'), credential: credentialSchema }),
   // Without `mayMove`, a device of that name at another address is left as it is.
   z.object({
@@ -24,3 +24,10 @@ export const deviceEditResultSchema = z.object({
   ] as const),
   others: z.array(safeNameSchema),
 })
+
+/** Forwards a change of a device or a credential to the master. */
+export const deviceWriteRoute = {
+  path: '/v1/devices',
+  request: deviceEditSchema,
+  response: deviceEditResultSchema,
+}

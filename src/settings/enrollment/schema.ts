@@ -1,5 +1,11 @@
+import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 import { ENROLLMENT_MODES } from './modes.ts'
+
+export interface EnrollmentToken extends NamedSettingRecord {
+  /** The expiry, in epoch milliseconds. */
+  readonly until?: number | undefined
+}
 
 /** An agent that awaits approval to use a hostname. Times are in epoch ms by the master's clock. */
 export interface PendingAgent {

@@ -5,6 +5,10 @@ import { toPrintable, truncatePrintable } from '../../base/text/format/table.ts'
 import type { HeldDevice } from '../devices/held-device.ts'
 
 export const MAX_CONFIGURATION_BYTES = 8_000_000
+
+/** The size limit of a blueprint, of the intent, or of one server's custom checks. */
+export const MAX_CHECK_INPUT_CHARS = 1_000_000
+
 /** Long enough to plan the largest file. */
 export const CONFIGURATION_TIMEOUT_MS = 45_000
 

@@ -24,6 +24,10 @@ export const namedRecordSchema = z.object({
   by: safeTextSchema,
 })
 
+/** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
+export const editOutcomeSchema = z.enum(['OK', 'TAKEN', 'UNKNOWN', 'FULL'])
+export type SettingEditOutcome = z.infer<typeof editOutcomeSchema>
+
 type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
 
 /** Declares how the named records of a replicated setting are stored and forwarded to the master. */
@@ -93,8 +97,3 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
 
 /** A setting that expires is not in effect while it is dated further ahead: a wrong clock has created it. */
 export const MAX_CREATION_LEAD_MS = 300_000
-
-export interface EnrollmentToken extends NamedSettingRecord {
-  /** The expiry, in epoch milliseconds. */
-  readonly until?: number | undefined
-}

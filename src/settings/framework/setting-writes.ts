@@ -1,33 +1,22 @@
 import { z } from 'zod'
 import { loginEditResultSchema, loginEditSchema } from '../../access/definitions/agent-login.ts'
 import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from '../../access/definitions/audit.ts'
-import { tokenReferenceSchema } from '../../access/definitions/token-use.ts'
-import { ipSchema } from '../../base/messages/schemas.ts'
-import { MAX_HOSTS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
 import {
   acknowledgmentEditSchema,
   acknowledgmentOutcomeSchema,
 } from '../../detect/definitions/alerts/acknowledgment.ts'
-import { apiTokenSetting } from '../api-tokens/schema.ts'
-import { deviceEditResultSchema, deviceEditSchema } from '../devices/peer-routes.ts'
-import { ENROLLMENT_MODES } from '../enrollment/modes.ts'
-import { MAX_STORED_LABEL_CHARS } from '../labels/schema.ts'
-import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../limits/schema.ts'
-import { MAX_CONFIGURATION_BYTES } from './configuration.ts'
+import { tokenUseWriteRoute } from '../api-tokens/peer-routes.ts'
+import { deviceWriteRoute } from '../devices/peer-routes.ts'
+import { enrollmentWriteRoute } from '../enrollment/peer-routes.ts'
+import { intentWriteRoute } from '../intent/peer-routes.ts'
+import { labelsWriteRoute } from '../labels/peer-routes.ts'
+import { limitWriteRoute } from '../limits/peer-routes.ts'
+import { MAX_CHECK_INPUT_CHARS, MAX_CONFIGURATION_BYTES } from './configuration.ts'
 import { configurationEditSchema } from './configuration-edit.ts'
-import { namedRecordSchema } from './named-setting.ts'
+import { editOutcomeSchema } from './named-setting.ts'
 import { namedSettingEditSchema } from './registry.ts'
 import type { ScalarSetting } from './scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from './scalar-settings.ts'
-
-/** The size limit of a blueprint, of the intent, or of one server's custom checks. */
-export const MAX_CHECK_INPUT_CHARS = 1_000_000
-
-/** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
-const outcome = z.enum(['OK', 'TAKEN', 'UNKNOWN', 'FULL'])
-export type SettingEditOutcome = z.infer<typeof outcome>
-
-const hostname = z.string().max(253)
 
 const writes = {
   named: {
@@ -42,75 +31,22 @@ const writes = {
         text: z.string().max(MAX_CHECK_INPUT_CHARS),
       }),
     ]),
-    response: z.object({ outcome }),
+    response: z.object({ outcome: editOutcomeSchema }),
     bodyLimit: 2 * MAX_CHECK_INPUT_CHARS,
   },
-  intent: {
-    path: '/v1/intent',
-    // The rules as JSON. Empty text deletes them.
-    request: z.object({ text: z.string().max(MAX_CHECK_INPUT_CHARS) }),
-    response: z.object({}),
-    bodyLimit: 4 * MAX_CHECK_INPUT_CHARS,
-  },
-  enrollment: {
-    path: '/v1/enrolment',
-    request: z.discriminatedUnion('do', [
-      z.object({ do: z.literal('choose'), choice: z.enum(ENROLLMENT_MODES) }),
-      z.object({
-        do: z.literal('accept'),
-        // `digest` is the SHA-1 of the agent's secret, a prefix of it, or `-` for an agent without a secret.
-        agents: z
-          .array(z.object({ host: hostname, digest: z.string().regex(/^(-|[0-9a-f]{16,40})$/) }))
-          .max(MAX_HOSTS_PER_REQUEST)
-          .readonly(),
-      }),
-      z.object({
-        do: z.literal('add'),
-        digest: z.string().regex(/^[0-9a-f]{40}$/),
-        token: namedRecordSchema.extend({ until: z.int().optional() }),
-      }),
-      z.object({ do: z.literal('del'), name: z.string().max(100) }),
-    ]),
-    // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
-    response: z.object({ outcome, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
-  },
+  intent: intentWriteRoute,
+  enrollment: enrollmentWriteRoute,
   logins: { path: '/v1/logins', request: loginEditSchema, response: loginEditResultSchema },
-  labels: {
-    path: '/v1/labels',
-    // Replaces all labels, if `previous` is still their revision. Otherwise the outcome is TAKEN.
-    request: z.object({
-      previous: z.string().max(36),
-      revision: z.uuid(),
-      text: z.string().max(MAX_STORED_LABEL_CHARS),
-    }),
-    response: z.object({ outcome }),
-    bodyLimit: 4 * MAX_STORED_LABEL_CHARS,
-  },
-  devices: { path: '/v1/devices', request: deviceEditSchema, response: deviceEditResultSchema },
+  labels: labelsWriteRoute,
+  devices: deviceWriteRoute,
   configuration: {
     path: '/v1/configuration',
     request: configurationEditSchema,
-    response: z.object({ outcome }),
+    response: z.object({ outcome: editOutcomeSchema }),
     bodyLimit: 4 * MAX_CONFIGURATION_BYTES,
   },
-  limit: {
-    path: '/v1/limit',
-    request: z.object({
-      name: z.enum(limitNames as [LimitName, ...LimitName[]]),
-      amount: z.exactOptional(z.int().min(1).max(MAX_LIMIT_VALUE)),
-      table: z.exactOptional(z.string().regex(/^[a-z-]{1,40}$/)),
-    }) satisfies z.ZodType<LimitEdit>,
-    response: z.object({}),
-  },
-  tokenUse: {
-    path: '/v1/token-use',
-    request: z.object({
-      uses: z
-        .array(tokenReferenceSchema.extend({ at: z.int().min(0), address: ipSchema }))
-        .max(apiTokenSetting.maxRecords),
-    }),
-    response: z.object({}),
-  },
+  limit: limitWriteRoute,
+  tokenUse: tokenUseWriteRoute,
   audit: {
     path: '/v1/audit',
     request: auditEditSchema,

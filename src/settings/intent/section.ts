@@ -5,6 +5,7 @@ import { formatShortList } from '../../base/text/format/short-list.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
 import { readIntent } from '../../store/settings/read.ts'
 import { devicesSection } from '../devices/section.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../framework/configuration.ts'
 import { objectNameSchema } from '../framework/server/field-schemas.ts'
 import {
   type EditContext,
@@ -15,7 +16,6 @@ import {
   type StoredHash,
   toRecordCall,
 } from '../framework/server/section.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../framework/setting-writes.ts'
 import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from './schema.ts'
 import { intentRuleSchema, listPortDoubts } from './server/intent-file.ts'
 

@@ -9,6 +9,7 @@ import {
 import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
+import type { ScalarSettingHooks } from '../framework/server/section.ts'
 import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from './modes.ts'
 
 interface ReadAccessStatus {
@@ -18,8 +19,15 @@ interface ReadAccessStatus {
   readonly readAccessIgnoredBy: readonly string[]
 }
 
+export const readAccessHooks: ScalarSettingHooks = {
+  name: 'read-access',
+  // Opening must work during an outage, when operators need to read most.
+  requireReady: async (deps, value) => value !== 'open' && requireReadAccessSupport(await pollCluster(deps)),
+  fetchView: fetchReadAccessView,
+}
+
 /** Builds the output of `netq config ts show read-access`. */
-export async function fetchReadAccessView(deps: LocalStoreDeps): Promise<SettingView> {
+async function fetchReadAccessView(deps: LocalStoreDeps): Promise<SettingView> {
   const status = await fetchReadAccessStatus(deps, (await pollCluster(deps)).reports)
   return { json: () => status, text: () => formatReadAccessStatus(status) }
 }

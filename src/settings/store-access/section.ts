@@ -12,6 +12,7 @@ import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
+import type { ScalarSettingHooks } from '../framework/server/section.ts'
 import { listUnreachableMembers } from '../read-access/section.ts'
 import { REVOKED_OWNER } from './schema.ts'
 
@@ -38,7 +39,7 @@ export const listUnconfirmedServers = ({ reports }: ClusterPollResult): string[]
   reports.filter(({ redis }) => redis?.storeAccess !== 'enrolled' || redis.isStillOpen).map(({ ip }) => ip)
 
 /** Throws ApiError if requiring logins would cut off an agent, or a server might not enforce it. */
-export async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
+async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
   const servers = listServersWithoutLogins(await pollCluster(deps))
   if (servers.length > 0) throw new ApiError(apiErrors.create('store-access-unverified', { servers }))
   const store = await openLocalStore(deps)
@@ -53,8 +54,14 @@ const DESCRIPTIONS = {
   unknown: "Store access is unknown: this server's Redis has no data yet.",
 }
 
+export const storeAccessHooks: ScalarSettingHooks = {
+  name: 'store-access',
+  requireReady: async (deps, value) => value !== 'open' && requireLoginsReady(deps),
+  fetchView: fetchStoreAccessView,
+}
+
 /** Builds the output of `netq config ts show store-access`. */
-export async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
+async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
   const store = await openLocalStore(deps)
   const [mode, hosts] = await Promise.all([readStoreAccess(store), listHostsWithoutLogin(store)])
   const poll = mode === 'enrolled' ? await pollCluster(deps) : undefined

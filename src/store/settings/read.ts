@@ -1,12 +1,8 @@
 import { VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
-import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
-import type {
-  EnrollmentToken,
-  NamedSettingRecord,
-  SettingStorage,
-} from '../../settings/framework/named-setting.ts'
+import { type EnrollmentToken, enrollmentSetting } from '../../settings/enrollment/schema.ts'
+import type { NamedSettingRecord, SettingStorage } from '../../settings/framework/named-setting.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import { withDefaultRules } from '../../settings/thresholds/defaults.ts'
 import { type ThresholdRule, thresholdSetting } from '../../settings/thresholds/schema.ts'

@@ -7,16 +7,11 @@ import { MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
 import { deviceEditResultSchema } from '../../settings/devices/peer-routes.ts'
 import { MAX_DEVICES } from '../../settings/devices/schema.ts'
 import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
-import type { NamedSettingRecord } from '../../settings/framework/named-setting.ts'
+import type { NamedSettingRecord, SettingEditOutcome } from '../../settings/framework/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
 import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
-import type {
-  SettingEdit,
-  SettingEditOutcome,
-  SettingKind,
-  SettingWriteResult,
-} from '../../settings/framework/setting-writes.ts'
+import type { SettingEdit, SettingKind, SettingWriteResult } from '../../settings/framework/setting-writes.ts'
 import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'

@@ -1,9 +1,7 @@
 import type { FastifyInstance } from 'fastify'
-import { fetchEnrollmentView } from '../../../access/api/enrollment.ts'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
-import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
@@ -13,44 +11,17 @@ import {
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
-import { fetchClearTextView, requireTlsReady } from '../../clear-text/section.ts'
-import { fetchReadAccessView, requireReadAccessSupport } from '../../read-access/section.ts'
-import { fetchStoreAccessView, requireLoginsReady } from '../../store-access/section.ts'
+import { scalarSettingHooks } from '../../generated/sections.ts'
 import { decodeScalarValue, type ScalarSetting } from '../scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../scalar-settings.ts'
 import { editSection } from './edit-loop.ts'
-
-interface SettingHooks {
-  /** Throws ApiError if the cluster is not ready for the value. */
-  requireReady?(deps: MasterForwardDeps, value: string): Promise<unknown>
-  /** Replaces the output of `show`. */
-  fetchView?(deps: MasterForwardDeps): Promise<SettingView>
-}
-
-/** For the settings that depend on the state of the cluster, or show more than their value. */
-const HOOKS: Partial<Record<ScalarSettingName, SettingHooks>> = {
-  'clear-text': {
-    requireReady: async (deps, value) => value === 'refused' && requireTlsReady(deps),
-    fetchView: fetchClearTextView,
-  },
-  'read-access': {
-    // Opening must work during an outage, when operators need to read most.
-    requireReady: async (deps, value) =>
-      value !== 'open' && requireReadAccessSupport(await pollCluster(deps)),
-    fetchView: fetchReadAccessView,
-  },
-  'store-access': {
-    requireReady: async (deps, value) => value !== 'open' && requireLoginsReady(deps),
-    fetchView: fetchStoreAccessView,
-  },
-  enrollment: { fetchView: fetchEnrollmentView },
-}
 
 /** Registers the routes that change and show each scalar setting. */
 export function registerScalarSettingRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   for (const setting of SCALAR_SETTINGS) {
     const { name, values, wire } = setting
-    const { requireReady, fetchView = () => fetchValueView(deps, setting) } = HOOKS[name] ?? {}
+    const hooks = scalarSettingHooks.find((candidate) => candidate.name === name)
+    const { requireReady, fetchView = () => fetchValueView(deps, setting) } = hooks ?? {}
     serveRoute(server, setting.routes.set, async ({ body }, reply) => {
       const value = decodeScalarValue(values, wire.toRequest, body)
       if (value === undefined) throw new ApiError(describeInvalidValue(setting))

@@ -1,7 +1,9 @@
 import type { z } from 'zod'
 import { ApiError } from '../../../base/messages/errors.ts'
+import type { MasterForwardDeps, SettingView } from '../../../cluster/api/core/forward-to-master.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import type { FunctionCall } from '../configuration-edit.ts'
+import type { ScalarSettingName } from '../scalar-settings.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../setting-writes.ts'
 
 /** A Redis hash of the store, secrets included. */
@@ -126,3 +128,12 @@ export const toFieldCall = (hash: string, field: string, text: string): Function
 /** Stores a record, or deletes it. */
 export const toRecordCall = (hash: string, name: string, record: object | undefined): FunctionCall =>
   toFieldCall(hash, name, record ? JSON.stringify(record) : '')
+
+/** For a scalar setting that depends on the state of the cluster, or shows more than its value. */
+export interface ScalarSettingHooks {
+  readonly name: ScalarSettingName
+  /** Throws ApiError if the cluster is not ready for the value. */
+  requireReady?(deps: MasterForwardDeps, value: string): Promise<unknown>
+  /** Replaces the output of `show`. */
+  fetchView?(deps: MasterForwardDeps): Promise<SettingView>
+}

@@ -1,0 +1,30 @@
+import { z } from 'zod'
+import { MAX_HOSTS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
+import { editOutcomeSchema, namedRecordSchema } from '../framework/named-setting.ts'
+import { ENROLLMENT_MODES } from './modes.ts'
+
+const hostname = z.string().max(253)
+
+/** Forwards a change of the mode, an approval or a change of the tokens to the master. */
+export const enrollmentWriteRoute = {
+  path: '/v1/enrolment',
+  request: z.discriminatedUnion('do', [
+    z.object({ do: z.literal('choose'), choice: z.enum(ENROLLMENT_MODES) }),
+    z.object({
+      do: z.literal('accept'),
+      // `digest` is the SHA-1 of the agent's secret, a prefix of it, or `-` for an agent without a secret.
+      agents: z
+        .array(z.object({ host: hostname, digest: z.string().regex(/^(-|[0-9a-f]{16,40})$/) }))
+        .max(MAX_HOSTS_PER_REQUEST)
+        .readonly(),
+    }),
+    z.object({
+      do: z.literal('add'),
+      digest: z.string().regex(/^[0-9a-f]{40}$/),
+      token: namedRecordSchema.extend({ until: z.int().optional() }),
+    }),
+    z.object({ do: z.literal('del'), name: z.string().max(100) }),
+  ]),
+  // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
+  response: z.object({ outcome: editOutcomeSchema, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
+}
