@@ -9,22 +9,20 @@ import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
 import {
   buildNamedRecord,
   replyWithToken,
-  requireSettingName,
   type SettingsDeps,
 } from '../../settings/framework/server/named-settings.ts'
 
 /** Registers the routes of `netq config ts add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   serveRoute(server, addEnrollmentTokenRoute, async (request, reply) => {
-    const token = buildNamedRecord(deps, request)
-    const { name } = token
+    const { name } = request.input
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
-    const text = await createEnrollmentToken(deps, token)
+    const text = await createEnrollmentToken(deps, buildNamedRecord(deps, request.raw, name))
     const result = commandResults.create('enrolment-token-made', { name, token: text })
     return replyWithToken(reply, request.body, result, text)
   })
   serveRoute(server, deleteEnrollmentTokenRoute, async (request, reply) => {
-    const name = requireSettingName(request.body)
+    const { name } = request.input
     await deleteEnrollmentToken(deps, name)
     const result = commandResults.create('enrolment-token-deleted', { name })
     return replyWithCommandResults(reply, request.body, result)

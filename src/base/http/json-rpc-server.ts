@@ -1,7 +1,10 @@
 import { createServer, type Server } from 'node:http'
+import { z } from 'zod'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../messages/problem.ts'
+import { parseJsonWithSchema } from '../messages/schemas.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
+import type { Zod } from '../protocol/route.ts'
 
 /**
  * Creates the server for a daemon's private unix socket, the counterpart of `callDaemon`.
@@ -30,3 +33,9 @@ export function createJsonRpcServer(
     }
   })
 }
+
+/** Validates a request's text by the schema of its route. The error of an invalid one has the status 503. */
+export const parseRpcRequest = <Input>(
+  route: { schema(zod: Zod): z.ZodType<Input>; readonly invalid: string },
+  text: string,
+): Input => parseJsonWithSchema(route.schema(z), text, route.invalid)

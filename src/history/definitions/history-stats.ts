@@ -1,7 +1,5 @@
 import { z } from 'zod'
 
-export const corruptChunkReportSchema = z.object({ id: z.int() })
-
 /** Statistics of a server's history. Times are in epoch milliseconds. */
 export const historyStatsSchema = z.object({
   /** The ID of the history database, as in the names of its backups. */

@@ -1,10 +1,9 @@
 import type { Server } from 'node:http'
-import { createJsonRpcServer } from '../../base/http/json-rpc-server.ts'
-import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
+import { createJsonRpcServer, parseRpcRequest } from '../../base/http/json-rpc-server.ts'
 import type { Logger } from '../../base/platform/log.ts'
-import { type HistoryPeerResponse, peerRequestSchemas } from '../../cluster/definitions/peer.ts'
-import { corruptChunkReportSchema, type HistoryStats } from '../definitions/history-stats.ts'
-import { historyStatsRoute, reportCorruptChunkRoute } from '../definitions/routes.ts'
+import type { HistoryPeerResponse } from '../../cluster/definitions/peer.ts'
+import type { HistoryStats } from '../definitions/history-stats.ts'
+import { historyStatsRoute, readHistoryRoute, reportCorruptChunkRoute } from '../definitions/routes.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
@@ -26,7 +25,7 @@ export function createHistoryRpcServer(
   const route = (url: string | undefined, text: string) => {
     if (url === historyStatsRoute.path) return readHistoryStats(getDb(), path)
     if (url !== reportCorruptChunkRoute.path) return handlePeerRequest(getDb(), text)
-    onCorruptChunk(parseJsonWithSchema(corruptChunkReportSchema, text, 'invalid chunk ID').id)
+    onCorruptChunk(parseRpcRequest(reportCorruptChunkRoute, text).id)
     return {}
   }
   return createJsonRpcServer(MAX_REQUEST_BYTES, log, route)
@@ -56,7 +55,7 @@ function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
 }
 
 function handlePeerRequest(db: HistoryDb, text: string): HistoryPeerResponse {
-  const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'invalid history request')
+  const request = parseRpcRequest(readHistoryRoute, text)
   if (request.what === 'span') return { ...readExportableRanges(db) }
   const { parts, ...rest } = readExportPage(db, request)
   const toBase64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')

@@ -19,7 +19,7 @@ export const TOKEN_SCOPES = [
 export type TokenScope = (typeof TOKEN_SCOPES)[number]
 
 /** The scopes of a token that was created without any: reading all telemetry, but not the audit log. */
-export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter(
+export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = /* @__PURE__ */ TOKEN_SCOPES.filter(
   (scope) => !['audit', 'acknowledge', 'accept', 'silence', 'change', 'configure'].includes(scope),
 )
 

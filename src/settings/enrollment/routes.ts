@@ -1,15 +1,18 @@
 import type { AdminRoute } from '../../base/protocol/route.ts'
+import { namedRequest } from '../framework/routes.ts'
 
 export const addEnrollmentTokenRoute = {
   path: '/v1/enrolment/tokens/add',
   role: 'administrator',
   auditName: 'netq config ts add enrollment-token',
+  ...namedRequest,
 } satisfies AdminRoute
 
 export const deleteEnrollmentTokenRoute = {
   path: '/v1/enrolment/tokens/delete',
   role: 'administrator',
   auditName: 'netq config ts del enrollment-token',
+  ...namedRequest,
 } satisfies AdminRoute
 
 /** `hostname` may be a pattern. `fingerprint` is that of the agent's secret. */

@@ -61,8 +61,8 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
 /** A named setting that has its own routes for adding records, and the usual ones to list and delete them. */
 export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> = Omit<
   NamedSettingDefinition<T>,
-  'parseRequest' | 'describeAdded'
->
+  'routes' | 'parseRequest' | 'describeAdded'
+> & { readonly routes: Omit<RecordRoutes, 'add'> }
 
 /**
  * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin

@@ -3,6 +3,8 @@ import type { AdminRoute, Route, RouteRole, Zod } from '../../base/protocol/rout
 import { type ApplyRequest, MAX_CONFIGURATION_BYTES } from './configuration.ts'
 
 const MAX_SECRETS = 10_000
+/** A declaration that computed this itself would stay in every bundle, used or not. */
+const MAX_APPLY_BODY_BYTES = 2 * MAX_CONFIGURATION_BYTES
 
 /** Either a file, or one object of the section `what`. */
 function describeApplyRequest(z: Zod) {
@@ -44,7 +46,7 @@ export const applyConfigurationRoute = {
   path: '/v1/configuration/apply',
   role: 'administrator',
   auditName: 'netq apply',
-  maxBodyBytes: 2 * MAX_CONFIGURATION_BYTES,
+  maxBodyBytes: MAX_APPLY_BODY_BYTES,
   schema: describeApplyRequest,
   invalid: 'invalid configuration',
 } satisfies AdminRoute
@@ -54,7 +56,7 @@ export const configurationByTokenRoute = {
   path: '/v1/configuration/by-token',
   role: 'service',
   auditName: 'configuration by API token',
-  maxBodyBytes: 2 * MAX_CONFIGURATION_BYTES,
+  maxBodyBytes: MAX_APPLY_BODY_BYTES,
   schema: (z) =>
     z.object({
       token: z.string(),
@@ -79,7 +81,8 @@ export const uploadRequest = {
 
 /** The routes of `netq config ts add|del|show <noun>`, for a setting that has named records. */
 export interface RecordRoutes {
-  readonly add: AdminRoute
+  /** The setting's `parseRequest` checks the other fields, each with an error of its own. */
+  readonly add: AdminRoute & typeof namedRequest
   readonly delete: AdminRoute & typeof namedRequest
   readonly show: AdminRoute
 }
@@ -91,7 +94,7 @@ export function defineRecordRoutes(
   role: RouteRole = 'administrator',
 ): RecordRoutes {
   return {
-    add: { path: `/v1/${key}/add`, role, auditName: `netq config ts add ${noun}` },
+    add: { path: `/v1/${key}/add`, role, auditName: `netq config ts add ${noun}`, ...namedRequest },
     delete: { path: `/v1/${key}/delete`, role, auditName: `netq config ts del ${noun}`, ...namedRequest },
     show: { path: `/v1/${key}/show`, role: 'anyone' },
   }

@@ -1,6 +1,7 @@
+import type { ZodType } from 'zod'
 import type { CommandResult } from '../../base/messages/command-results.ts'
 import type { ErrorValue } from '../../base/messages/errors.ts'
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 
 /** The JSON body that stands for a value. */
 type ValueBody = Readonly<Record<string, string | boolean>>
@@ -53,6 +54,9 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly wire?: Partial<WireNames<NoInfer<V>>>
 }
 
+/** Its handler receives the value that the body stands for. */
+type SetRoute<V extends string> = AdminRoute & { schema(zod: Zod): ZodType<V> }
+
 /**
  * A replicated setting that has one of a few values. Its commands, routes, access rule, audit name, peer
  * call, Redis function and reference entry derive from this, once index.ts lists its directory.
@@ -60,7 +64,7 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
 export interface ScalarSetting<V extends string = string, Name extends string = string>
   extends Omit<ScalarSettingDeclaration<V, Name>, 'wire'> {
   readonly wire: WireNames<V>
-  readonly routes: { readonly set: AdminRoute; readonly show: AdminRoute }
+  readonly routes: { readonly set: SetRoute<V>; readonly show: AdminRoute }
 }
 
 /** Completes a declaration with the wire names that it leaves out. */
@@ -81,12 +85,17 @@ export function defineScalarSetting<const V extends string, const Name extends s
     field: name,
     ...declaration.wire,
   }
-  const set: AdminRoute = {
+  const { values, invalidCode } = declaration
+  const decode = (body: unknown) => decodeScalarValue(values, toRequest, body)
+  const set: SetRoute<V> = {
     path: wire.setPath,
     role: 'administrator',
     auditName: nameSetCommand(declaration),
-    selectAuditName: (body) =>
-      nameSetCommand(declaration, decodeScalarValue(declaration.values, toRequest, body)),
+    selectAuditName: (body) => nameSetCommand(declaration, decode(body)),
+    schema: (z) => z.preprocess(decode, z.literal(values)),
+    invalid: invalidCode
+      ? ({ code: invalidCode, facts: {} } as ErrorValue)
+      : { code: 'bad-setting', facts: { setting: declaration.name, known: values } },
   }
   return { ...declaration, wire, routes: { set, show: { path: wire.showPath, role: 'anyone' } } }
 }

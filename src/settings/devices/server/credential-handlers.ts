@@ -15,7 +15,11 @@ import {
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import { buildNamedRecord, type SettingsDeps } from '../../framework/server/named-settings.ts'
+import {
+  buildNamedRecord,
+  requireSettingName,
+  type SettingsDeps,
+} from '../../framework/server/named-settings.ts'
 import { describeLogin, parseLogin } from '../parse-login.ts'
 import { addCredentialRoute, deleteCredentialRoute, showCredentialsRoute } from '../routes.ts'
 import { listUsedCredentials } from '../schema.ts'
@@ -24,7 +28,7 @@ import { deleteCredential, putCredential } from './edits.ts'
 /** Registers the routes of `netq add|del credential` and `netq show credentials`. */
 export function registerCredentialRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   serveRoute(server, addCredentialRoute, async (request, reply) => {
-    const base = buildNamedRecord(deps, request)
+    const base = buildNamedRecord(deps, request.raw, requireSettingName(request.body))
     const { name } = base
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-credential'))
     const { type, values } = request.input

@@ -19,7 +19,7 @@ import {
 import { pollerProfileRoute, pollerRecordRoute } from '../../../poller/definitions/routes.ts'
 import { parseProfiles } from '../../../store/settings/devices.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import { type NamedSettingRoute, requireSettingName } from '../../framework/server/named-settings.ts'
+import { requireSettingName } from '../../framework/server/named-settings.ts'
 import { toHeldDevice } from '../device-hold.ts'
 import { describeHold } from '../held-device.ts'
 import { type Profiles, profilesSchema } from '../profile.ts'
@@ -42,7 +42,7 @@ import { importDevices } from './import-devices.ts'
 const profileRequestSchema = z.object({ profiles: profilesSchema })
 const MAX_RECORDING_BYTES = 100_000_000
 
-const requireDeviceName = (body: NamedSettingRoute['Body']) =>
+const requireDeviceName = (body: { readonly name?: unknown }) =>
   normalizeHostname(requireSettingName(body)).slice(0, 253)
 
 /** Registers the commands that change devices and credentials. */

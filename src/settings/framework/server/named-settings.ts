@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
@@ -27,15 +27,12 @@ export interface SettingsDeps extends MasterForwardDeps {
   resolveUser(request: IncomingMessage): string
 }
 
-export interface NamedSettingRoute {
-  readonly Body: JsonFlagRequest & { readonly name?: unknown }
-}
-
 /** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
 export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   for (const setting of NAMED_SETTINGS) {
     serveRoute(server, setting.routes.add, async (request, reply) => {
-      const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
+      const base = buildNamedRecord(deps, request.raw, request.input.name)
+      const record = setting.parseRequest(base, request.body)
       await requireProtocol(deps, setting.requiredProtocol?.(record))
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
@@ -107,14 +104,16 @@ export function replyWithToken(
   return reply.type('text/plain').send(`${token}\n`)
 }
 
-/** Builds the common fields of a new record. Throws ApiError if the request has no name. */
+/** Builds the common fields of a new record. */
 export function buildNamedRecord(
   { resolveUser, self }: SettingsDeps,
-  { body, raw }: FastifyRequest<NamedSettingRoute>,
+  request: IncomingMessage,
+  name: string,
 ): NamedSettingRecord {
-  return { name: requireSettingName(body), created: Date.now(), by: `${resolveUser(raw)} on ${self}` }
+  return { name, created: Date.now(), by: `${resolveUser(request)} on ${self}` }
 }
 
+/** For a route whose schema has another error than a missing name has. Throws ApiError. */
 export function requireSettingName(body: { name?: unknown } | undefined): string {
   if (typeof body?.name !== 'string' || body.name === '')
     throw new ApiError(apiErrors.create('token-missing'))

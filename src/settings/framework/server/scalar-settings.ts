@@ -1,7 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
-import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
@@ -12,19 +11,17 @@ import {
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
 import { scalarSettingHooks } from '../../generated/sections.ts'
-import { decodeScalarValue, type ScalarSetting } from '../scalar-setting.ts'
+import type { ScalarSetting } from '../scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../scalar-settings.ts'
 import { editSection } from './edit-loop.ts'
 
 /** Registers the routes that change and show each scalar setting. */
 export function registerScalarSettingRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   for (const setting of SCALAR_SETTINGS) {
-    const { name, values, wire } = setting
+    const { name } = setting
     const hooks = scalarSettingHooks.find((candidate) => candidate.name === name)
     const { requireReady, fetchView = () => fetchValueView(deps, setting) } = hooks ?? {}
-    serveRoute(server, setting.routes.set, async ({ body }, reply) => {
-      const value = decodeScalarValue(values, wire.toRequest, body)
-      if (value === undefined) throw new ApiError(describeInvalidValue(setting))
+    serveRoute(server, setting.routes.set, async ({ body, input: value }, reply) => {
       await requireProtocol(deps, setting.requiredProtocol)
       await requireReady?.(deps, value)
       await writeScalarSetting(deps, setting, value)
@@ -49,11 +46,6 @@ export async function writeScalarSetting<V extends string>(
   await editSection(deps, ({ write }) => write(setting.name, setting.wire.toPeerRequest(value)))
   if (setting.wakesControlLoop) deps.controller.wakeUp()
 }
-
-const describeInvalidValue = ({ name, values, invalidCode }: ScalarSetting): ErrorValue =>
-  invalidCode
-    ? ({ code: invalidCode, facts: {} } as ErrorValue)
-    : apiErrors.create('bad-setting', { setting: name, known: [...values] })
 
 async function fetchValueView(deps: MasterForwardDeps, setting: ScalarSetting): Promise<SettingView> {
   const value = await readScalarSetting(await openLocalStore(deps), setting)

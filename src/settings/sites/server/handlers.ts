@@ -16,6 +16,7 @@ import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   buildNamedRecord,
   registerShowAndDeleteRoutes,
+  requireSettingName,
   type SettingsDeps,
 } from '../../framework/server/named-settings.ts'
 import { addRecord, replaceRecord } from '../../framework/server/records.ts'
@@ -30,7 +31,7 @@ type SiteRequest = RouteInput<typeof siteRoutes.set>
 export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   registerShowAndDeleteRoutes(server, deps, siteSetting)
   const prepare = async (request: RouteRequest<typeof siteRoutes.set>) => {
-    const base = buildNamedRecord(deps, request)
+    const base = buildNamedRecord(deps, request.raw, requireSettingName(request.body))
     if (!SITE_NAME_PATTERN.test(base.name) || [ALL_SITES, LOCAL_SITE].includes(base.name))
       throw createSiteError(
         'Its name must be 1 to 32 letters, digits, dots, dashes or underscores, other than all and local',
