@@ -42,15 +42,13 @@ const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
       file: 'server/handlers.ts',
       pattern: /^export function (register\w+Routes)\(/gm,
     },
-  ],
-  'sections.ts': [
-    { name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm },
     {
       name: 'scalarSettingHooks',
       file: 'section.ts',
       pattern: /^export const (\w+): ScalarSettingHooks\b/gm,
     },
   ],
+  'sections.ts': [{ name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm }],
   'commands.ts': [
     { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],

@@ -8,6 +8,10 @@ import { registerThresholdRoutes } from '../thresholds/server/handlers.ts'
 import { registerBlueprintRoutes } from '../blueprint/server/handlers.ts'
 import { registerAuditSyslogRoutes } from '../audit-syslog/server/handlers.ts'
 import { registerSsoSettingRoutes } from '../sso/server/handlers.ts'
+import { clearTextHooks } from '../clear-text/section.ts'
+import { readAccessHooks } from '../read-access/section.ts'
+import { storeAccessHooks } from '../store-access/section.ts'
+import { enrollmentHooks } from '../enrollment/section.ts'
 
 export const settingHandlers = [
   registerLimitRoutes,
@@ -19,4 +23,11 @@ export const settingHandlers = [
   registerBlueprintRoutes,
   registerAuditSyslogRoutes,
   registerSsoSettingRoutes,
+]
+
+export const scalarSettingHooks = [
+  clearTextHooks,
+  readAccessHooks,
+  storeAccessHooks,
+  enrollmentHooks,
 ]

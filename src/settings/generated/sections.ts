@@ -13,10 +13,6 @@ import { suppressionsSection } from '../suppressions/section.ts'
 import { validationsSection } from '../validations/section.ts'
 import { thresholdsSection } from '../thresholds/section.ts'
 import { blueprintSection } from '../blueprint/section.ts'
-import { clearTextHooks } from '../clear-text/section.ts'
-import { readAccessHooks } from '../read-access/section.ts'
-import { storeAccessHooks } from '../store-access/section.ts'
-import { enrollmentHooks } from '../enrollment/section.ts'
 
 export const settingSections = [
   limitsSection,
@@ -33,11 +29,4 @@ export const settingSections = [
   validationsSection,
   thresholdsSection,
   blueprintSection,
-]
-
-export const scalarSettingHooks = [
-  clearTextHooks,
-  readAccessHooks,
-  storeAccessHooks,
-  enrollmentHooks,
 ]

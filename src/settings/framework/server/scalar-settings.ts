@@ -10,7 +10,7 @@ import {
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
-import { scalarSettingHooks } from '../../generated/sections.ts'
+import { scalarSettingHooks } from '../../generated/handlers.ts'
 import type { ScalarSetting } from '../scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../scalar-settings.ts'
 import { editSection } from './edit-loop.ts'
