@@ -5,6 +5,7 @@ import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { AuditRecorder } from '../../../src/access/audit/recorder.ts'
@@ -43,6 +44,8 @@ const CALLERS: readonly Caller[] = [
   { session: 'administrator' },
 ]
 const OTHER_UID = 54_321
+/** cts-auth closes the connections of a process that opens more than 500 a second. */
+const PROBE_PAUSE_MS = 2 * CALLERS.length
 
 const [address] = freshAddresses()
 const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'access-')))
@@ -105,6 +108,7 @@ function createSession(role: NonNullable<Caller['session']>): string {
 
 /** Returns the cells of a row that follow the request: the result for each caller, and the audit name. */
 async function probe(path: string, body: string): Promise<string[]> {
+  await delay(PROBE_PAUSE_MS)
   const results: string[] = []
   const names = new Set<string>()
   for (const { usesAdminSocket, isService, isOperator, session } of CALLERS) {
