@@ -2,7 +2,6 @@ import { createServer } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { registerAgentLoginRoutes } from '../../access/api/agent-logins.ts'
 import { registerCertificateRoutes } from '../../access/api/certificate.ts'
-import { registerEnrollmentRoutes } from '../../access/api/enrollment.ts'
 import { registerNodeSetupRoutes } from '../../access/api/node-setup.ts'
 import { TokenUseTracker } from '../../access/api/token-use.ts'
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
@@ -154,7 +153,6 @@ function registerSettingsRoutes(
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCustomCheckRoute(api, settingsDeps, customChecks)
   registerConfigurationRoutes(api, { ...settingsDeps, audit, log })
-  registerEnrollmentRoutes(api, settingsDeps)
   registerNodeSetupRoutes(api, { ...settingsDeps, paths, address: control.addresses.address })
   registerAgentLoginRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)

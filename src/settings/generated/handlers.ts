@@ -1,4 +1,5 @@
 // Generated from ../index.ts by `npm run docs`. Do not edit.
+import { registerEnrollmentRoutes } from '../enrollment/server/handlers.ts'
 import { registerLimitRoutes } from '../limits/server/handlers.ts'
 import { registerLabelRoutes } from '../labels/server/handlers.ts'
 import { registerIntentRoutes } from '../intent/server/handlers.ts'
@@ -14,6 +15,7 @@ import { storeAccessHooks } from '../store-access/section.ts'
 import { enrollmentHooks } from '../enrollment/section.ts'
 
 export const settingHandlers = [
+  registerEnrollmentRoutes,
   registerLimitRoutes,
   registerLabelRoutes,
   registerIntentRoutes,

@@ -2,7 +2,6 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { registerCertificateRoutes } from '../../../src/access/api/certificate.ts'
-import { registerEnrollmentRoutes } from '../../../src/access/api/enrollment.ts'
 import { registerLoginRoutes } from '../../../src/access/auth/login.ts'
 import { registerSsoLoginRoutes } from '../../../src/access/auth/sso/login.ts'
 import { ThrottledClients } from '../../../src/access/ratelimit/throttled-clients.ts'
@@ -95,7 +94,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     check: () => checkClusterHealth(healthSnapshot(master)),
   } as never
   const api = createAdminApi(parts)
-  const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
+  const modules = [registerNotifierRoutes, registerNamedSettingRoutes]
   for (const addRoutes of [
     ...modules,
     ...settingHandlers,

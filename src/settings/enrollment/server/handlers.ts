@@ -1,16 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { serveRoute } from '../../base/http/serve-route.ts'
-import { commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { replyWithCommandResults } from '../../cluster/api/core/forward-to-master.ts'
-import { addEnrollmentTokenRoute, deleteEnrollmentTokenRoute } from '../../settings/enrollment/routes.ts'
-import { createEnrollmentToken, deleteEnrollmentToken } from '../../settings/enrollment/section.ts'
-import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
-import {
-  buildNamedRecord,
-  replyWithToken,
-  type SettingsDeps,
-} from '../../settings/framework/server/named-settings.ts'
+import { serveRoute } from '../../../base/http/serve-route.ts'
+import { commandResults } from '../../../base/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
+import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
+import { buildNamedRecord, replyWithToken, type SettingsDeps } from '../../framework/server/named-settings.ts'
+import { addEnrollmentTokenRoute, deleteEnrollmentTokenRoute } from '../routes.ts'
+import { createEnrollmentToken, deleteEnrollmentToken } from '../section.ts'
 
 /** Registers the routes of `netq config ts add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
