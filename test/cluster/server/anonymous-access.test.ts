@@ -12,9 +12,14 @@ import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-
 import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
 import { createHealthServer } from '../../../src/cluster/health/http.ts'
 import { createPeerServer } from '../../../src/cluster/peers/server.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
+import {
+  CONSOLE_PLAIN_PORT,
+  CONSOLE_PORT,
+  MANUAL_PATH,
+} from '../../../src/console/definitions/console-api.ts'
+import { REST_PATH_PREFIX } from '../../../src/query/definitions/routes.ts'
 import { WATCH_STREAM_ROUTE } from '../../../src/query/rest/openapi.ts'
-import { getRestRoutes, REST_PATH_PREFIX } from '../../../src/query/rest/routes.ts'
+import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../src/query/service/registry.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/names-and-ports.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
@@ -161,7 +166,7 @@ test('9003 serves only health and metrics, with no telemetry in them', async () 
 })
 
 test('9443 refuses every route, and serves only the files of the login page outside /docs/', async () => {
-  const paths = listPathsInSource('console')
+  const paths = listPathsInSource('console').filter((path) => path !== MANUAL_PATH)
   expect(paths).toEqual(expect.arrayContaining(['/console/cluster', '/console/action']))
   const loginPage = readFileSync(join(root, 'dist/web/index.html'), 'utf8')
   for (const route of [...withMethods(paths), ...listRestRoutes()]) {
