@@ -171,11 +171,11 @@ it('only known modules rename files, because an unsynced rename is undone by a p
   // A lock lasts for one boot, a corrupt file would be quarantined again, and the others sync their
   // renames.
   expect(renaming.sort()).toEqual([
-    'history/maintenance/corruption-recovery.ts',
-    'notifier/state-file.ts',
     'base/platform/files.ts',
     'base/platform/lock.ts',
     'cluster/backup/create.ts',
     'cluster/redis/data-directory.ts',
+    'history/maintenance/corruption-recovery.ts',
+    'notifier/state-file.ts',
   ])
 })
