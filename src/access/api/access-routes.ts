@@ -4,6 +4,7 @@ import type { InstallPaths } from '../../base/platform/paths.ts'
 import { decommissionHosts } from '../../cluster/api/commands/decommission.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import { isConfirmed, serveCommand } from '../../cluster/api/core/stream-steps.ts'
+import { fetchClusterView } from '../../cluster/api/status/cluster-view.ts'
 import { acceptAgentRoute } from '../../settings/enrollment/routes.ts'
 import { acceptAgents, parseAcceptRequest } from '../../settings/enrollment/server/accept-agents.ts'
 import { decommissionRoute, hardenRoute } from '../definitions/routes.ts'
@@ -17,7 +18,8 @@ export function registerAccessRoutes(
   const { log } = deps
   serveCommand(server, log, acceptAgentRoute, (request) => {
     const approval = parseAcceptRequest(request.input, isConfirmed(request))
-    return (emit) => acceptAgents(deps, approval, emit)
+    const view = () => fetchClusterView(deps)
+    return (emit) => acceptAgents({ ...deps, view }, approval, emit)
   })
   serveCommand(
     server,

@@ -1,8 +1,8 @@
 /** Enrollment is access control, so the configuration file does not have it. */
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { writeSetting } from '../../cluster/api/core/forward-to-master.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../store/settings/tokens.ts'
+import { editSection } from '../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../framework/server/named-settings.ts'
 import type { ScalarSettingHooks } from '../framework/server/section.ts'
 import type { EnrollmentToken } from './schema.ts'
@@ -14,13 +14,15 @@ export const enrollmentHooks: ScalarSettingHooks = { name: 'enrollment', fetchVi
 export async function createEnrollmentToken(deps: SettingsDeps, token: EnrollmentToken): Promise<string> {
   const text = generateEnrollmentToken()
   const digest = hashEnrollmentToken(text)
-  const { outcome } = await writeSetting(deps, 'enrollment', { do: 'add', digest, token })
+  const { outcome } = await editSection(deps, ({ write }) =>
+    write('enrollment', { do: 'add', digest, token }),
+  )
   if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name: token.name }))
   if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
   return text
 }
 
 export async function deleteEnrollmentToken(deps: SettingsDeps, name: string): Promise<void> {
-  const { outcome } = await writeSetting(deps, 'enrollment', { do: 'del', name })
+  const { outcome } = await editSection(deps, ({ write }) => write('enrollment', { do: 'del', name }))
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
 }

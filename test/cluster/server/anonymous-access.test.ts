@@ -91,7 +91,7 @@ async function send(port: number, route: string, body = '{}'): Promise<{ status:
 /** Returns the routes that do not refuse. */
 async function listServed(port: number, routes: readonly string[], body?: string): Promise<string[]> {
   const served: string[] = []
-  for (const route of routes)
+  for (const route of new Set(routes))
     if (!REFUSALS.includes((await send(port, route, body)).status)) served.push(route)
   return served.sort()
 }

@@ -9,10 +9,11 @@ import { bindNodeMatcher, selectsSeveral } from '../../../base/text/net/node-sel
 import { readDeviceNames, truncateHostList } from '../../../cluster/api/commands/decommission.ts'
 import { findWritableServer, pollForMaster } from '../../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../../cluster/api/core/deps.ts'
-import { openLocalStore, writeSettingOnMaster } from '../../../cluster/api/core/forward-to-master.ts'
+import { type MasterForwardDeps, openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../cluster/definitions/peer.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
+import { editSection } from '../../framework/server/edit-loop.ts'
 import { listLabeledNodes } from '../../labels/node-labels.ts'
 import type { acceptAgentRoute } from '../routes.ts'
 import { readEnrollmentStatus } from './status.ts'
@@ -40,12 +41,11 @@ export function parseAcceptRequest(
 
 /** Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval. */
 export async function acceptAgents(
-  deps: AdminCommandDeps,
+  deps: AdminCommandDeps & MasterForwardDeps,
   { hostname, digest, yes }: ApprovalRequest,
   emit: EmitProgress,
 ): Promise<number> {
-  const master = findWritableServer(await pollForMaster(deps))?.ip
-  if (master === undefined)
+  if (!findWritableServer(await pollForMaster(deps)))
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
   // A pending agent has reported nothing, so only the labels that are set on the servers can select it.
@@ -90,7 +90,8 @@ export async function acceptAgents(
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
     const edit = { do: 'accept', agents: agents.slice(i, i + MAX_HOSTS_PER_REQUEST) } as const
-    changed.push(...(await writeSettingOnMaster(deps, master, 'enrollment', edit)).changed)
+    const result = await editSection(deps, ({ write }) => write('enrollment', edit))
+    changed.push(...result.changed)
   }
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
   if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))

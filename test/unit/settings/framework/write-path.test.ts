@@ -37,7 +37,6 @@ it('other code sends the master only what is no setting', () => {
     'alertAcknowledgment',
     'audit',
     'change',
-    'enrollment',
     'logins',
     'tokenUse',
   ])
