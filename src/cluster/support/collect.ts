@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import { decodeUserText } from '../../base/config/text-decoding.ts'
-import { callDaemon } from '../../base/http/client/rpc-client.ts'
+import { callRoute } from '../../base/http/client/call-route.ts'
 import { isInContainer } from '../../base/platform/daemon/container.ts'
 import { createSupervisor } from '../../base/platform/daemon/supervisor.ts'
 import { listDirectory, openUntrustedFile } from '../../base/platform/files.ts'
@@ -12,6 +12,7 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { filterServices } from '../../base/platform/service-catalog.ts'
 import { findEngineProgram } from '../../base/platform/store-engine.ts'
+import type { Route } from '../../base/protocol/route.ts'
 import { historyStatsRoute } from '../../history/definitions/routes.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
@@ -78,20 +79,20 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
 
 function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const { paths, secrets } = context
-  const call = (socket: string, path: string, body: object = {}) =>
-    callDaemon<unknown>(socket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
-  const cts = (path: string, body?: object) => call(paths.ctsAuthSocket, path, body)
+  const call = (socket: string, route: Route, body: object = {}) =>
+    callRoute<unknown>(socket, route, body, REQUEST_TIMEOUT_MS).then(toJson)
+  const cts = (route: Route, body?: object) => call(paths.ctsAuthSocket, route, body)
   const redis = (...argv: string[]) =>
     callRedis(connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? ''), argv)
   const sentinel = (...argv: string[]) =>
     callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
-    capture('cluster/servers.json', () => cts(showServersRoute.path, { json: true })),
-    capture('cluster/config.json', () => cts(showServerConfigRoute.path, { json: true })),
-    capture('cluster/history.json', () => cts(failoverHistoryRoute.path, { json: true })),
-    capture('cluster/view.json', () => cts(clusterViewRoute.path)),
-    capture('cluster/backups.json', () => cts(showBackupsRoute.path, { json: true })),
-    capture('past.json', () => call(paths.historySocket, historyStatsRoute.path)),
+    capture('cluster/servers.json', () => cts(showServersRoute, { json: true })),
+    capture('cluster/config.json', () => cts(showServerConfigRoute, { json: true })),
+    capture('cluster/history.json', () => cts(failoverHistoryRoute, { json: true })),
+    capture('cluster/view.json', () => cts(clusterViewRoute)),
+    capture('cluster/backups.json', () => cts(showBackupsRoute, { json: true })),
+    capture('past.json', () => call(paths.historySocket, historyStatsRoute)),
     capture('redis/info.txt', () => redis('INFO', 'everything')),
     capture('redis/role.txt', () => redis('ROLE')),
     capture('sentinel/info.txt', () => sentinel('INFO')),
