@@ -19,7 +19,7 @@ const SECRET = 's'.repeat(43)
 const DIGEST = createHash('sha1').update(SECRET).digest('hex')
 const CREDENTIAL = deriveReadCredential(DIGEST, 'leaf01')
 const NODE = '10.0.0.11'
-const STRANGER = '10.0.0.99'
+const UNKNOWN_CLIENT = '10.0.0.99'
 /** What the heartbeats of each release contain. */
 const INFO = {
   f0105f5: {},
@@ -81,13 +81,13 @@ it('a new store starts at enrolled, and the store of an older release stays open
   await initialize()
   await call('netq_cluster', 'abc', 1, '10.0.0.5 10.0.0.6 10.0.0.7')
   expect(await readMode()).toBe('open')
-  expect(await ask(STRANGER)).toBe('allowed')
+  expect(await ask(UNKNOWN_CLIENT)).toBe('allowed')
 })
 
 it('a current agent with a secret is recognized by its credential, and never by its address', async () => {
   await enroll('leaf01', 'current', SECRET)
   await enroll('leaf02', 'current', 'o'.repeat(43))
-  expect(await ask(STRANGER, `leaf01 ${CREDENTIAL}`)).toBe('allowed')
+  expect(await ask(UNKNOWN_CLIENT, `leaf01 ${CREDENTIAL}`)).toBe('allowed')
   const others = [
     undefined,
     'leaf01',
@@ -118,14 +118,14 @@ it('an agent that awaits approval cannot read', async () => {
 
 it('an old node and a node without a secret are recognized by the address of their agent', async () => {
   await enroll('leaf01', '4e69027', SECRET)
-  await store.admin.hset(keys.state('address', 'leaf01'), `${STRANGER}/24 swp1`, '')
-  expect([await ask(NODE), await ask(`::ffff:${NODE}`), await ask(STRANGER)]).toEqual([
+  await store.admin.hset(keys.state('address', 'leaf01'), `${UNKNOWN_CLIENT}/24 swp1`, '')
+  expect([await ask(NODE), await ask(`::ffff:${NODE}`), await ask(UNKNOWN_CLIENT)]).toEqual([
     'allowed',
     'allowed',
     REFUSED,
   ])
   await enroll('switch', 'current')
-  expect([await ask(NODE, 'switch'), await ask(STRANGER, 'switch')]).toEqual(['allowed', REFUSED])
+  expect([await ask(NODE, 'switch'), await ask(UNKNOWN_CLIENT, 'switch')]).toEqual(['allowed', REFUSED])
 })
 
 it('an agent that reported no address is recognized by the addresses of its interfaces', async () => {
@@ -133,7 +133,8 @@ it('an agent that reported no address is recognized by the addresses of its inte
   const rows = [`${NODE}/24 eth0`, '2001:db8::11/64 eth0', 'fe80::1/64 eth0', '172.17.0.1/16 docker0']
   for (const key of rows) await store.admin.hset(keys.state('address', 'leaf01'), key, '')
   for (const address of [NODE, '2001:db8::11']) expect(await ask(address), address).toBe('allowed')
-  for (const address of [STRANGER, 'fe80::1', '172.17.0.1']) expect(await ask(address), address).toBe(REFUSED)
+  for (const address of [UNKNOWN_CLIENT, 'fe80::1', '172.17.0.1'])
+    expect(await ask(address), address).toBe(REFUSED)
 })
 
 it('an address loses access when its node is upgraded or another agent is accepted', async () => {
@@ -148,7 +149,7 @@ it('an address loses access when its node is upgraded or another agent is accept
 
 it('a decommissioned host loses access at once', async () => {
   await enroll('leaf01', '4e69027', SECRET)
-  const askBothWays = async () => [await ask(NODE), await ask(STRANGER, `leaf01 ${CREDENTIAL}`)]
+  const askBothWays = async () => [await ask(NODE), await ask(UNKNOWN_CLIENT, `leaf01 ${CREDENTIAL}`)]
   expect(await askBothWays()).toEqual(['allowed', 'allowed'])
   await call('netq_purge', 'leaf01')
   expect(await askBothWays()).toEqual([REFUSED, REFUSED])
@@ -168,14 +169,14 @@ it.each([
   await call('netq_read_access', mode)
   await authorizer.poll()
   await store.end()
-  expect(await ask(STRANGER)).toBe(result)
+  expect(await ask(UNKNOWN_CLIENT)).toBe(result)
   authorizer = createAuthorizer()
-  expect(await ask(STRANGER)).toBe('503 read-access-unknown')
+  expect(await ask(UNKNOWN_CLIENT)).toBe('503 read-access-unknown')
 })
 
 it('does not take an empty replica for an open store', async () => {
   await store.admin.flushall()
-  expect(await ask(STRANGER)).toBe('503 read-access-unknown')
+  expect(await ask(UNKNOWN_CLIENT)).toBe('503 read-access-unknown')
 })
 
 it('a restore does not change the setting', async () => {
