@@ -13,6 +13,7 @@ import {
 import { formatWaits } from '../../../src/detect/definitions/alerts/waits.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { Age } from '../../components/age.tsx'
+import { AlertFacts, getAlertLevel } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
 import { NodeSilences } from '../../components/node-silences.tsx'
@@ -23,7 +24,6 @@ import { buildUrl, useLocation } from '../../lib/router.ts'
 import { AcceptButton } from './accept.tsx'
 import { AcknowledgeForm } from './acknowledge.tsx'
 import { findConditionCheck, formatFiringTime, getOnsetRange, listAlertLinks } from './alert-links.ts'
-import { AlertFacts, getAlertLevel } from './alert-list.tsx'
 import { useAlerts } from './use-alerts.tsx'
 
 const ID_PATTERN = /^\d{1,15}$/

@@ -5,12 +5,12 @@ import {
   isOpen,
   isOutdated,
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { useLocation } from '../../lib/router.ts'
 import { AlertDetail } from './alert-detail.tsx'
-import { AlertList, describeNoAlerts } from './alert-list.tsx'
 import { useAlerts } from './use-alerts.tsx'
 
 const PAGE_SIZE = 50

@@ -6,9 +6,9 @@ import {
   isOpen,
   listDoubts,
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { AlertList } from '../../components/alert-list.tsx'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'
-import { AlertList } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useNodeQuery, useSelectedTime } from './use-node-query.ts'
 

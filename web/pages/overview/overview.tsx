@@ -15,12 +15,12 @@ import {
   selectCheckResults,
 } from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type PollState, useSession } from '../../lib/api.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
-import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
 import { AgentsCard } from './agents-card.tsx'

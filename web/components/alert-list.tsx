@@ -1,9 +1,9 @@
-import { formatAge } from '../../../src/base/text/format/duration.ts'
-import { type ApiAlert, isOpen, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { Age } from '../../components/age.tsx'
-import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
-import { useReferenceTime } from '../../lib/time.ts'
-import { AcknowledgeForm } from './acknowledge.tsx'
+import { formatAge } from '../../src/base/text/format/duration.ts'
+import { type ApiAlert, isOpen, isSevere } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import { useReferenceTime } from '../lib/time.ts'
+import { AcknowledgeForm } from '../pages/alerts/acknowledge.tsx'
+import { Age } from './age.tsx'
+import { PageLink, StatusIcon, type StatusLevel } from './common.tsx'
 
 export const getAlertLevel = (alert: ApiAlert): StatusLevel =>
   !isOpen(alert) ? 'unused' : isSevere(alert) ? 'bad' : 'warning'
