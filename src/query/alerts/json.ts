@@ -47,6 +47,22 @@ export const ALERTS_SCHEMA: ResultSchema = {
     hostname: stringSchema,
     labels: labelsSchema,
     summary: stringSchema,
+    fault: { ...stringSchema, description: 'what failed: the summary without those whom it affects' },
+    loss: {
+      ...orNull(
+        createObjectSchema({
+          victims: createArraySchema(stringSchema),
+          victimCount: numberSchema,
+          service: stringSchema,
+          peers: createArraySchema(stringSchema),
+        }),
+      ),
+      description: 'who had lost what at the latest notification; `victims` has the first 3',
+    },
+    affected: {
+      ...createArraySchema(stringSchema),
+      description: 'the first 100 nodes and addresses that it cuts off now, end hosts first',
+    },
     since: timestampSchema,
     firedAt: orNull(timestampSchema),
     waits: {
@@ -138,7 +154,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
 
 export function toAlertJson(alert: Alert): Record<string, unknown> {
-  const { id, state, severity, hostname, summary, cause, acknowledgment } = alert
+  const { id, state, severity, hostname, summary, headline, cause, acknowledgment } = alert
   return {
     id,
     state,
@@ -146,6 +162,9 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     hostname,
     labels: alert.labels ?? {},
     summary,
+    fault: headline?.fault ?? summary,
+    loss: headline?.loss ? { peers: [], ...headline.loss } : null,
+    affected: alert.affected ?? [],
     since: toSeconds(alert.since),
     firedAt: toSeconds(alert.firedAt),
     waits: toWaitsJson(alert),

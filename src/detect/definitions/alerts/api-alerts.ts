@@ -1,5 +1,6 @@
 import type { Severity } from '../../../notifier/definitions/notifications.ts'
 import type { AlertCondition, ExamplePath } from './condition.ts'
+import type { AlertLoss } from './headline.ts'
 import type { toWaitsJson } from './waits.ts'
 
 export interface ApiNote {
@@ -31,6 +32,11 @@ export interface ApiAlert {
   readonly severity: Severity
   readonly hostname: string
   readonly summary: string
+  /** What failed, and who had lost what at the latest notification. Absent before 0.5.0, like `affected`. */
+  readonly fault?: string
+  readonly loss?: AlertLoss | null
+  /** The first of the nodes and addresses that it cuts off now. */
+  readonly affected?: readonly string[]
   readonly since: number
   readonly firedAt: number | null
   /** Absent if a site runs an earlier release. */

@@ -176,6 +176,22 @@ it.each([
   expect((await run('show alerts 1', store)).body).toContain(text)
 })
 
+it('tells the fault from its victims in JSON, also for the row of an earlier release', async () => {
+  const loss = { victims: ['server01'], victimCount: 1, service: 'connectivity' }
+  const headline = { fault: 'leaf01 swp1 is down', loss }
+  const store = createStore([
+    createAlert('1', NOW, { headline, affected: ['server01'] }),
+    createAlert('2', NOW),
+  ])
+  const read = async (id: string) => JSON.parse((await run(`show alerts ${id} json`, store)).body).alerts[0]
+  expect(await read('1')).toMatchObject({ ...headline, loss: { ...loss, peers: [] }, affected: ['server01'] })
+  expect(await read('2')).toMatchObject({
+    fault: 'leaf01 swp51 is down: 1 session',
+    loss: null,
+    affected: [],
+  })
+})
+
 it('prints no control characters from an alert', async () => {
   const text = 'a\x1b[2J\nb'
   const alert = createAlert('1', NOW, {
