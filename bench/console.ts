@@ -6,7 +6,7 @@ import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { installFakePam, PASSWORD } from '../lab/cluster/fake-pam.ts'
 import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
-import { logIn, openBrowser, openPage } from '../lab/util/browser.ts'
+import { goToPage, logIn, openBrowser, openPage } from '../lab/util/browser.ts'
 import { until } from '../lab/util/until.ts'
 import { callDaemon } from '../src/base/http/client/rpc-client.ts'
 import { CONSOLE_PORT } from '../src/console/definitions/console-api.ts'
@@ -79,7 +79,7 @@ async function openConsole(browser: Browser, { address }: LabServer): Promise<Pa
   const { page } = await openPage(browser, `https://${address}:${CONSOLE_PORT}`)
   page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('link', { name: 'Cluster', exact: true }).click()
+  await goToPage(page, 'Cluster')
   return page
 }
 

@@ -15,6 +15,7 @@ import {
 } from './lib/api.ts'
 import { useQueryCatalog } from './lib/query-catalog.ts'
 import { navigate, useLocation } from './lib/router.ts'
+import { findPage, type PageEntry, type Section } from './lib/sections.ts'
 import { finishSso } from './lib/sso.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
 import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
@@ -52,26 +53,71 @@ const defer = (name: keyof DeferredPages) =>
     return hasFailed ? <OfflineBanner reason={reason} /> : <LoadingIndicator />
   }
 
-const PAGES = [
-  // Live pages poll for updates. Unknown paths show the first page.
-  { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
-  { path: '/sites', title: 'Sites', Page: defer('SitesPage'), isLive: true, needsSites: true },
-  { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
-  { path: '/outages', title: 'Outages', Page: defer('OutagesPage') },
-  { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },
-  { path: '/network', title: 'Network', Page: withQueryCatalog(defer('NetworkTablesPage')) },
-  { path: '/validation', title: 'Validation', Page: withQueryCatalog(defer('ValidationPage')) },
-  { path: '/events', title: 'Events', Page: defer('EventsPage') },
-  { path: '/trace', title: 'Trace', Page: defer('TracePage') },
-  { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
-  { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
-  { path: '/settings', title: 'Settings', Page: defer('SettingsPage') },
-  { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
-  { path: '/changes', title: 'Changes', Page: defer('ChangesPage'), isLive: true, isHidden: true },
-  { path: '/search', title: 'Search', Page: defer('SearchPage'), isHidden: true },
-  // Reached through hostname links.
-  { path: '/node', title: 'Node', Page: withQueryCatalog(defer('NodePage')), isLive: true, isHidden: true },
-  { path: '/impact', title: 'Impact', Page: defer('ImpactPage'), isHidden: true },
+const TablesPage = withQueryCatalog(defer('NetworkTablesPage'))
+
+interface ConsolePage extends PageEntry {
+  readonly Page: FunctionComponent
+  /** The page polls for updates. */
+  readonly isLive?: boolean
+}
+
+/** Each question opens its first page. An unknown path shows the very first page. */
+const SECTIONS: readonly Section<ConsolePage>[] = [
+  {
+    question: 'Is it healthy?',
+    pages: [
+      { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
+      { path: '/validation', title: 'Validation', Page: withQueryCatalog(defer('ValidationPage')) },
+      { path: '/sites', title: 'Sites', Page: defer('SitesPage'), isLive: true, needsSites: true },
+    ],
+  },
+  {
+    question: 'What is wrong?',
+    pages: [
+      { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
+      { path: '/outages', title: 'Outages', Page: defer('OutagesPage') },
+    ],
+  },
+  {
+    question: 'What is there?',
+    pages: [
+      { path: '/nodes', title: 'Nodes', Page: TablesPage },
+      { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },
+      { path: '/network', title: 'Tables', Page: TablesPage },
+      {
+        path: '/node',
+        title: 'Node',
+        Page: withQueryCatalog(defer('NodePage')),
+        isLive: true,
+        isHidden: true,
+      },
+      { path: '/impact', title: 'Impact', Page: defer('ImpactPage'), isHidden: true },
+      { path: '/search', title: 'Search', Page: defer('SearchPage'), isHidden: true },
+    ],
+  },
+  {
+    question: 'Can A reach B?',
+    pages: [
+      { path: '/trace', title: 'Trace', Page: defer('TracePage') },
+      { path: '/network/flows', title: 'Flows', Page: TablesPage },
+    ],
+  },
+  {
+    question: 'What changed?',
+    pages: [
+      { path: '/events', title: 'Events', Page: defer('EventsPage') },
+      { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
+      { path: '/changes', title: 'Planned changes', Page: defer('ChangesPage'), isLive: true },
+    ],
+  },
+  {
+    question: 'How is it set up?',
+    pages: [
+      { path: '/settings', title: 'Settings', Page: defer('SettingsPage') },
+      { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
+      { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
+    ],
+  },
 ]
 
 function Console() {
@@ -116,7 +162,7 @@ const SESSION_CHECK_INTERVAL_MS = 5000
 
 function Shell({ session }: { readonly session: ConsoleSession }) {
   const { path } = useLocation()
-  const activePage = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
+  const activePage = findPage(SECTIONS, path)
   useEffect(() => {
     // A 401 calls the logout handler. The pages report other failures themselves.
     const check = () =>
@@ -132,7 +178,7 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
             {session.notice}
           </aside>
         )}
-        <Header pages={PAGES.filter(({ isHidden }) => !isHidden)} activePage={activePage} />
+        <Header sections={SECTIONS} activePage={activePage} />
         <TimeScope>
           <main>
             <PageBoundary key={activePage.path} page={activePage} />
@@ -169,7 +215,7 @@ function RefreshButton() {
 }
 
 /** An error boundary. Without it, a page that throws would appear to load forever. */
-function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
+function PageBoundary({ page }: { readonly page: ConsolePage }) {
   const [renderError, reset] = useErrorBoundary((error) => reportError(error))
   // Another alert, node or table of the same page may well render.
   const { visit, path, search } = useLocation()

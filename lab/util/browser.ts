@@ -62,3 +62,11 @@ export async function logIn(page: Page, user: string, password: string): Promise
   await page.getByLabel('Password').fill(password)
   await page.getByRole('button', { name: 'Log in' }).click()
 }
+
+/** Opens a page through the desktop's navigation: its question first, and then its title. */
+export async function goToPage(page: Page, title: string): Promise<void> {
+  const link = page.getByRole('link', { name: title, exact: true, includeHidden: true })
+  const section = page.locator('.navigation-questions > li').filter({ has: link })
+  await section.getByRole('link').first().click()
+  await section.locator(link).click()
+}

@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest'
 import { installFakePam, PASSWORD } from '../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
+import { goToPage, logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { diagnosePage, hasBrowser } from './browser.ts'
@@ -75,7 +75,7 @@ export class TestConsoles {
   async openLoggedIn(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
     const opened = await this.open(server)
     await logIn(opened.page, user, PASSWORD)
-    await opened.page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).click()
+    await goToPage(opened.page, 'Cluster')
     return opened
   }
 }

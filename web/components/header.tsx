@@ -3,33 +3,20 @@ import { consoleSessionRoute } from '../../src/console/definitions/routes.ts'
 import { countAlerts } from '../../src/detect/definitions/alerts/api-alerts.ts'
 import { fetchConsoleJson, useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
+import type { PageEntry, Section } from '../lib/sections.ts'
 import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
-import { useClusterStatus } from '../pages/cluster/cluster-status.ts'
 import { SearchButton } from '../pages/search/search-button.tsx'
 import { PageLink, StatusIcon } from './common.tsx'
-import { HelpLink } from './help-link.tsx'
+import { Navigation } from './navigation.tsx'
 import { TimePicker } from './time-picker.tsx'
 
-/** The members of a cluster rarely change. */
-const PEERS_POLL_INTERVAL_MS = 60_000
-
-interface PageEntry {
-  readonly path: string
-  readonly title: string
-  /** Listed only if another site is configured. */
-  readonly needsSites?: boolean | undefined
-}
-
 interface HeaderProps {
-  readonly pages: readonly PageEntry[]
+  readonly sections: readonly Section[]
   readonly activePage: PageEntry
 }
 
-export function Header({ pages, activePage }: HeaderProps) {
+export function Header({ sections, activePage }: HeaderProps) {
   const { user, role, server } = useSession()
-  const { path } = useLocation()
-  // This also lets every page link to the other servers when this one fails.
-  const hasSites = useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS).data?.sites !== undefined
   const logOut = () =>
     fetchConsoleJson(consoleSessionRoute.path, { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
@@ -51,16 +38,7 @@ export function Header({ pages, activePage }: HeaderProps) {
           Log out
         </button>
       </div>
-      <nav aria-label="Pages">
-        {pages
-          .filter((page) => !page.needsSites || hasSites || page === activePage)
-          .map((page) => (
-            <PageLink key={page.path} to={page.path} current={page === activePage}>
-              {page.title}
-            </PageLink>
-          ))}
-        <HelpLink path={path.startsWith(`${activePage.path}/`) ? path : activePage.path} />
-      </nav>
+      <Navigation sections={sections} activePage={activePage} />
     </header>
   )
 }

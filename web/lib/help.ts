@@ -6,6 +6,7 @@ export const GUIDES_BY_PAGE: Readonly<Record<string, string>> = {
   sites: 'guides/sites',
   alerts: 'guides/alerts',
   outages: 'guides/outages',
+  nodes: 'guides/console#pages',
   topology: 'guides/console#pages',
   network: 'guides/show',
   validation: 'guides/checks',

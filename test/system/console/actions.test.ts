@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
+import { goToPage } from '../../../lab/util/browser.ts'
 import { postToDaemon } from '../../../src/cli/core/http-client.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { listPrivilegedRoutes } from '../../support/access-table.ts'
@@ -89,7 +90,7 @@ it('shows a preview and asks for confirmation before an irreversible action', as
     expect(await response.json()).toMatchObject({ failedNodes: [{ hostname: 'leaf01' }] })
     return true
   })
-  await page.getByRole('link', { name: 'Validation', exact: true }).click()
+  await goToPage(page, 'Validation')
   await page.getByRole('link', { name: /^ntp .* 1 failed/ }).click()
   await page.getByRole('button', { name: 'Suppress failures' }).click()
   const suppressing = page.getByRole('region', { name: 'Suppress failures' })
@@ -103,7 +104,7 @@ it('shows a preview and asks for confirmation before an irreversible action', as
   const { output } = await postCommand(page, ['config', 'ts', 'show', 'suppression'])
   expect(JSON.stringify(output)).toContain(`root on ${server.address}`)
 
-  await page.getByRole('link', { name: 'Cluster' }).click()
+  await goToPage(page, 'Cluster')
   await page.getByRole('button', { name: 'Reset the Sentinels' }).click()
   const rebuilding = page.getByRole('region', { name: 'Reset the Sentinels' })
   await rebuilding.getByText(/^The Sentinels on .* would be restarted one at a time/).waitFor()
@@ -165,7 +166,7 @@ it('accepts commands only from its own origin and from logged-in users', async (
 it('has a terminal that runs only netq commands, with completion', async () => {
   const [, server] = await getServersByRole()
   const { page, errors } = await consoles.openLoggedIn(server)
-  await page.getByRole('link', { name: 'Terminal' }).click()
+  await goToPage(page, 'Terminal')
   const line = page.getByLabel('netq', { exact: true })
   const last = page.locator('.terminal pre').last()
   const enter = async (typed: string) => {

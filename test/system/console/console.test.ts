@@ -7,7 +7,7 @@ import { connect } from 'node:tls'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { logIn } from '../../../lab/util/browser.ts'
+import { goToPage, logIn } from '../../../lab/util/browser.ts'
 import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/base/platform/native/pam.ts'
 import { CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
@@ -220,7 +220,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
     (await consoles.cluster.netq(server.name, 'leaf01', 'show', 'interfaces', 'count')).out.endsWith(': 3\n'),
   )
   const { page, errors } = await consoles.openLoggedIn(server)
-  await page.getByRole('link', { name: 'Network' }).click()
+  await goToPage(page, 'Tables')
   await page.getByRole('cell', { name: 'leaf01' }).waitFor()
   expect(await findA11yViolations(page)).toEqual([])
 
@@ -244,7 +244,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   await page.getByRole('button', { name: 'CSV' }).click()
   expect(await text(await (await saved).createReadStream())).toBe('"ports","master"\r\n"3",""\r\n')
 
-  await page.getByRole('link', { name: 'Validation', exact: true }).click()
+  await goToPage(page, 'Validation')
   await page.getByRole('link', { name: /^agents .* passed/ }).waitFor()
   await page.getByRole('link', { name: /^bgp .* not applicable nothing to check/ }).waitFor()
   expect(await page.locator('.checks .verdict-word').last().textContent()).toBe('not applicable')
@@ -266,7 +266,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
     .waitFor()
   // A busy server may fail the page's first request.
   await page.route('**/console/changes', (route) => route.fulfill({ body: 'cut off' }), { times: 1 })
-  await page.getByRole('link', { name: 'Cluster' }).click()
+  await goToPage(page, 'Cluster')
   await page.getByText(/was the master at|The master at .* is unknown/).waitFor()
   expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)
   expect(await page.title()).toMatch(/^(\([\d?]+\) )?Cluster/)

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { goToPage, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { BEGIN, buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -84,7 +84,7 @@ it('contains a rendering error to the page that threw it', async () => {
   await page.addInitScript('delete window.ResizeObserver')
   await page.goto('/topology')
   await page.getByText('This page failed to render (ReferenceError').waitFor()
-  await page.getByRole('link', { name: 'Compare' }).click()
+  await goToPage(page, 'Compare')
   await page.getByRole('heading', { name: 'Compare two points in time' }).waitFor()
 })
 
@@ -205,7 +205,7 @@ it('shows events on a timeline, and links each to the topology at that time', as
   await events.getByRole('link', { name: '11-23 12:00:00' }).click()
   await page.getByText('Showing the past: 2026-11-23 12:00:00 UTC').waitFor()
   await expect.poll(() => links(page)).toEqual(['20 up', '1 down'])
-  await page.getByRole('link', { name: 'Events' }).click()
+  await goToPage(page, 'Events')
   await expect.poll(() => events.count()).toBe(2)
 })
 

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
+import { goToPage } from '../../../lab/util/browser.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
@@ -14,7 +15,7 @@ const exportJson = async () => JSON.parse((await consoles.cluster.netq('ts01', '
 
 async function openSettings(user?) {
   const opened = await consoles.openLoggedIn(consoles.cluster.servers[0], user)
-  await opened.page.getByRole('link', { name: 'Settings' }).click()
+  await goToPage(opened.page, 'Settings')
   return opened
 }
 

@@ -17,7 +17,7 @@ import {
   runWithSecret,
   startSite,
 } from '../../../lab/cluster/sites.ts'
-import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { goToPage, logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { removeFolder, runCleanups } from '../../../lab/util/cleanup.ts'
 import { writeNodeApiToken } from '../../../src/base/config/node-api-token.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
@@ -211,7 +211,7 @@ test('the console has a tile per site, and searches all of them', async () => {
   onTestFinished(() => browser.close())
   const { page, errors } = await openPage(browser, toConsoleUrl(london.servers[0]!))
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('navigation').getByRole('link', { name: 'Sites' }).click()
+  await goToPage(page, 'Sites')
   const getTile = (name: string) => page.locator('.site-tile', { has: page.getByRole('heading', { name }) })
   await getTile('paris').getByText('1/1').first().waitFor()
   await getTile('oslo').getByText('No answer: status unknown').waitFor()

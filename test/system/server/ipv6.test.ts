@@ -13,7 +13,7 @@ import {
 } from '../../../lab/cluster/netns.ts'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
-import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { goToPage, logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { BUNDLE_DIR, createChildProcessSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
@@ -95,7 +95,7 @@ test('the console redirects to HTTPS, logs in, and links to the other servers', 
   const { page, errors } = opened!
   expect(new URL(page.url()).origin).toBe(new URL(`https://[${first}]:${CONSOLE_PORT}`).origin)
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('link', { name: 'Cluster', exact: true }).click()
+  await goToPage(page, 'Cluster')
   const expected = rig.addresses.map((ip) => `${ip} ${ip === first ? 'master' : 'replica'} ok`)
   await expect.poll(() => readServerCards(page), { timeout: 60_000 }).toEqual(expected)
   const overflow =
