@@ -24,6 +24,7 @@ import { createHeadline, describeLoss } from './headline.ts'
 import { countLostEnds, type Impact, measureExtent } from './impact.ts'
 import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
+import { listLostTraffic } from './lost-traffic.ts'
 import { listObjects } from './relations.ts'
 import { areSymptomsOf, type SuspectedChange } from './remote-symptoms.ts'
 import { isAwaitingRemoval } from './removed-nodes.ts'
@@ -125,10 +126,11 @@ export function identifyFault(
  * Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it.
  */
 export function describeAlert(
-  { omitted: _omitted, affected: _affected, omittedNodes: _omittedNodes, ...alert }: StoredAlert,
+  stored: StoredAlert,
   members: readonly TrackedCondition[],
   context: RowContext,
 ): StoredAlert {
+  const { omitted: _1, affected: _2, omittedNodes: _3, losses: _4, flows: _5, ...alert } = stored
   const { now, graph } = context
   const isNew = alert.state === 'pending' || alert.firedAt === now
   // A loss that passes while routing converges, or until the next poll, does not raise the severity.
@@ -141,7 +143,7 @@ export function describeAlert(
         detectedAt <= alert.firedAt! ||
         clearedAt - detectedAt >= OUTAGE_WAIT_MS),
   )
-  const listed = { ...alert, ...listConditions(members, graph) }
+  const listed = { ...alert, ...listConditions(members, graph), ...listLostTraffic(members) }
   if (current.length === 0)
     return now - (alert.clearedAt ?? now) >= NEW_OUTAGE_PAUSE_MS ? { ...listed, lostNodeCount: 0 } : listed
   const impact = measureExtent(current, graph)

@@ -4,6 +4,8 @@ import {
   type AlertingStatus,
   toAcknowledgmentJson,
 } from '../../detect/definitions/alerts/alert.ts'
+import type { LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
+import type { ApiLoss } from '../../detect/definitions/alerts/api-alerts.ts'
 import { CONDITION_SOURCES } from '../../detect/definitions/alerts/condition.ts'
 import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
@@ -29,6 +31,17 @@ import { defineColumns, withFormat } from '../core/result-columns.ts'
 export const acknowledgmentSchema = orNull(
   createObjectSchema({ user: stringSchema, time: timestampSchema, comment: nullableStringSchema }),
 )
+
+const namesSchema = createArraySchema(stringSchema)
+const endSchema = { ...orNull(namesSchema), description: 'nodes, addresses or prefixes; null if too many' }
+const lossSchema = createObjectSchema({
+  from: endSchema,
+  to: endSchema,
+  prefix: { ...nullableStringSchema, description: 'set if only the packets for this prefix are lost' },
+  protocol: { ...nullableStringSchema, description: 'set if only some ports of this protocol are lost' },
+  measured: { ...booleanSchema, description: 'true if probes or counters show the loss' },
+  partial: { ...booleanSchema, description: 'true if some packets arrive' },
+})
 
 export const ALERTS_SCHEMA: ResultSchema = {
   name: 'alerts',
@@ -63,6 +76,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
       ...createArraySchema(stringSchema),
       description: 'the first 100 nodes and addresses that it cuts off now, end hosts first',
     },
+    affectedCount: numberSchema,
     since: timestampSchema,
     firedAt: orNull(timestampSchema),
     waits: {
@@ -84,6 +98,11 @@ export const ALERTS_SCHEMA: ResultSchema = {
     clearedAt: orNull(timestampSchema),
     resolvesAt: orNull(timestampSchema),
     update: { ...nullableStringSchema, description: 'what had become worse at the latest notification' },
+    losses: {
+      ...withFormat(createArraySchema(lossSchema), 'count'),
+      description: 'who cannot reach whom: each of `from` and each of `to`, in at least one direction',
+    },
+    flows: { ...namesSchema, description: 'the lost flows; `*` stands for those beyond 200' },
     conditions: withFormat(
       createArraySchema(
         createObjectSchema({
@@ -153,8 +172,19 @@ export const ALERTS_SCHEMA: ResultSchema = {
 
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
 
+const toLossJson = ({ from, to, prefix, protocol, measured, partial }: LostTraffic): ApiLoss => ({
+  from,
+  to,
+  prefix: prefix ?? null,
+  protocol: protocol ?? null,
+  measured: measured === true,
+  partial: partial === true,
+})
+
 export function toAlertJson(alert: Alert): Record<string, unknown> {
-  const { id, state, severity, hostname, summary, headline, cause, acknowledgment } = alert
+  const { id, state, severity, hostname, summary, headline, cause, acknowledgment, affected = [] } = alert
+  // Rows of releases before 0.5.0 name only the victims.
+  const { losses = affected.length > 0 && !headline ? [{ from: null, to: affected }] : [] } = alert
   return {
     id,
     state,
@@ -164,7 +194,8 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     summary,
     fault: headline?.fault ?? summary,
     loss: headline?.loss ? { peers: [], ...headline.loss } : null,
-    affected: alert.affected ?? [],
+    affected,
+    affectedCount: affected.length + (alert.omittedNodes ?? 0),
     since: toSeconds(alert.since),
     firedAt: toSeconds(alert.firedAt),
     waits: toWaitsJson(alert),
@@ -178,6 +209,8 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     clearedAt: toSeconds(alert.clearedAt),
     resolvesAt: toSeconds(predictResolution(alert)),
     update: alert.notification?.update ?? null,
+    losses: losses.map(toLossJson),
+    flows: alert.flows ?? [],
     conditions: alert.conditions.map(({ source, name, scope, message, ...condition }) => ({
       source,
       name,

@@ -1,6 +1,7 @@
 import type { Labels } from '../../../base/text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../../../notifier/definitions/notifications.ts'
 import type { ValidationResult } from '../../../settings/validations/schema.ts'
+import type { LostTraffic } from './alert-losses.ts'
 import type { AlertCondition } from './condition.ts'
 import type { AlertHeadline } from './headline.ts'
 import type { StoredWait } from './waits.ts'
@@ -86,6 +87,10 @@ export interface StoredAlert {
   readonly affected?: readonly string[]
   /** The number of further ones. */
   readonly omittedNodes?: number
+  /** Who cannot reach whom at present. Absent in the rows of releases before 0.5.0. */
+  readonly losses?: readonly LostTraffic[]
+  /** Likewise, the lost flows. See `limitFlowNames`. */
+  readonly flows?: readonly string[]
   readonly cause?: ProbableCause
   /** The silenced node whose change has caused it, and whose silence therefore covers it. */
   readonly plannedOn?: string

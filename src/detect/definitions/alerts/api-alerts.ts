@@ -1,4 +1,5 @@
 import type { Severity } from '../../../notifier/definitions/notifications.ts'
+import type { LostTraffic } from './alert-losses.ts'
 import type { AlertCondition, ExamplePath } from './condition.ts'
 import type { AlertLoss } from './headline.ts'
 import type { toWaitsJson } from './waits.ts'
@@ -26,6 +27,13 @@ export interface ApiCondition
   readonly detail: boolean
 }
 
+export interface ApiLoss extends Pick<LostTraffic, 'from' | 'to'> {
+  readonly prefix: string | null
+  readonly protocol: string | null
+  readonly measured: boolean
+  readonly partial: boolean
+}
+
 export interface ApiAlert {
   readonly id: string
   readonly state: 'pending' | 'firing' | 'acknowledged' | 'resolved'
@@ -37,6 +45,10 @@ export interface ApiAlert {
   readonly loss?: AlertLoss | null
   /** The first of the nodes and addresses that it cuts off now. */
   readonly affected?: readonly string[]
+  readonly affectedCount?: number
+  /** Who cannot reach whom now, and the lost flows. Absent before 0.5.0. */
+  readonly losses?: readonly ApiLoss[]
+  readonly flows?: readonly string[]
   readonly since: number
   readonly firedAt: number | null
   /** Absent if a site runs an earlier release. */
