@@ -249,14 +249,14 @@ Ctrl-C stops everything; the next start replays the recording again.
 function formatNoLossHints({ master, replica }: { master: LabServer; replica: LabServer }): string {
   const [onMaster, onReplica] = [master, replica].map(({ name }) => `${netq} --on ${name}`)
   return formatHints(`Kill the master (${master.name}), and see that nothing is lost:`, [
-    [`${onMaster} config ts add snapshot before`, 'a last write to this master'],
+    [`${onMaster} add snapshot before`, 'a last write to this master'],
     buildKillHint(master.name, resolvePaths(join(haLink, master.name))),
     [`${onReplica} config ts show server`, 'another server is the master'],
     [`${onReplica} show agents`, 'the agents report to it'],
     [`${onReplica} show alerts`, 'the MTU alert is still open'],
-    [`${onReplica} config ts add snapshot after`, `a write that ${master.name} misses`],
+    [`${onReplica} add snapshot after`, `a write that ${master.name} misses`],
     [demoCommand(`--start ${master.name}`), 'bring it back, as a replica'],
-    [`${onMaster} config ts show snapshot`, 'it has both writes'],
+    [`${onMaster} show snapshot`, 'it has both writes'],
     [`${onMaster} 'leaf*' diff before`, 'and every row of the leaves'],
     [`${onMaster} config ts show history`, 'how long writes stopped'],
   ])

@@ -60,7 +60,7 @@ export class FabricDemo {
     const { cluster, fabric } = this
     const count = fabric.topology.nodes.filter(({ isPolled }) => !isPolled).length
     const netq = (...words: string[]) => cluster.netq('ts01', ...words)
-    await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
+    await progress.step('netq set probes on', () => turnProbesOn(netq))
     await progress.step(
       `${fabric.nodes.length} nodes start with FRR and lldpd, ${count} of them with an agent`,
       () => fabric.create(),

@@ -107,7 +107,7 @@ async function run(
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
     // A probe takes several seconds to recover from each failure.
-    if (!impact) await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
+    if (!impact) await progress.step('netq set probes on', () => turnProbesOn(netq))
   }
   const startNodes = async () => {
     await progress.step(`${fabric.nodes.length} nodes start`, () => fabric.create())

@@ -10,7 +10,7 @@ import {
   getCommandGrammar,
   getValueHelp,
 } from '../../src/cli/core/command.ts'
-import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
+import { renamePlaceholders, toObjectForm } from '../../src/cli/parse/object-forms.ts'
 import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
@@ -189,7 +189,7 @@ const SECTIONS: readonly Section[] = [
       ['Setting', 'Command', 'Values', 'Default', 'On a new cluster'],
       SCALAR_SETTINGS.map((setting) => [
         `[${setting.name}](../${setting.guide})`,
-        code(setting.routes.set.auditName!),
+        code(setting.routes.set.auditName!.replace(/(?<=^netq ).*/, toObjectForm)),
         codeList(setting.values),
         code(setting.default),
         code(setting.initial ?? setting.default),
@@ -349,7 +349,9 @@ function renderCommand(command: CliCommand): string[] {
   return [
     prose(toSentence(summary)),
     codeBlock('text', formatUsageLines(command).map(wrapUsage).join('\n')),
-    bullets(ownValues.map((name) => `${code(`<${name}>`)}: ${describeValue(command, name)}`)),
+    bullets(
+      ownValues.map((name) => `${code(renamePlaceholders(`<${name}>`))}: ${describeValue(command, name)}`),
+    ),
     ...(examples.length > 0
       ? [examples.length === 1 ? 'Example:' : 'Examples:', codeBlock('sh', examples.join('\n'))]
       : []),
@@ -390,7 +392,7 @@ function renderAliases(commands: readonly CliCommand[]): string {
   const rows = [...Map.groupBy(uses, ({ alias, keyword }) => `${alias} ${keyword}`).values()].map((same) => [
     code(same[0]!.alias),
     code(same[0]!.keyword),
-    codeList(same.map(({ command }) => getCommandName(command))),
+    codeList(same.map(({ command }) => toObjectForm(getCommandName(command)))),
   ])
   return table(['Earlier', 'Current', 'Commands'], rows)
 }

@@ -34,7 +34,7 @@ const REGEX = 'regular expression'
 const INTEGRATION_PROXY: KeyDescription = {
   type: 'URL or `none`',
   fallback: '`proxy` of `netq-notifier`',
-  meaning: 'The HTTP proxy for this integration. `none` connects directly.',
+  meaning: 'The HTTP proxy for this channel. `none` connects directly.',
 }
 
 const RULE: KeyDescription = {
@@ -183,7 +183,7 @@ netq-stats:
     intro: `The general settings of the [notifier](../guides/notifications.md). This section and the three
       \`notifier-\` sections are allowed only in \`netq.yml\`, not in \`config.d\`. Edit them on one server: the
       change reaches all servers without a restart. If it is invalid, the previous settings stay in effect and
-      \`netq config ts show notifier\` reports the error.`,
+      \`netq show channels\` reports the error.`,
     paths: ['netq-notifier'],
     keys: {
       log_level: { fallback: ({ notifier }) => notifier.logLevel, meaning: 'The log level of the notifier.' },
@@ -327,15 +327,15 @@ notifier-integrations:
   {
     title: 'notifier-filters',
     level: 2,
-    intro: `A list of filters, which route events to integrations. They are evaluated in order, and an event that
-      matches none is dropped. If there are no filters, every event goes to all integrations.`,
+    intro: `A list of filters, which route events to channels. They are evaluated in order, and an event that
+      matches none is dropped. If there are no filters, every event goes to all channels.`,
     paths: ['notifier-filters'],
     keys: {
       name: { meaning: 'A unique name of up to 64 printable characters.' },
       rule: RULE,
       output: {
         fallback: 'syslog only',
-        meaning: `The integrations that get the event in addition to syslog. \`[ALL]\` selects all of them.
+        meaning: `The channels that get the event in addition to syslog. \`[ALL]\` selects all of them.
           \`[None]\` drops the event, even from syslog.`,
       },
       terminate_on_match: {

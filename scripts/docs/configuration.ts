@@ -42,7 +42,7 @@ export async function renderConfigurationPage(): Promise<string> {
       \`netq.yml\` of NVIDIA NetQ is read.
 
       The \`netq config\` [commands](cli.md) edit the agent and notifier sections for you. Cluster membership,
-      limits, history retention and tokens are not in these files: set them with \`netq config ts\`.
+      limits, history retention and tokens are not in these files: set them with \`netq set\` and \`netq add\`.
 
       A duration is a number with the unit \`s\`, \`m\`, \`h\`, \`d\` or \`w\`, such as \`30m\` or \`1d12h\`. The
       examples on this page together form a valid \`netq.yml\`.`),

@@ -82,7 +82,7 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
     settings.consoleUrl ? `Console URL: ${settings.consoleUrl}\n` : '',
     overview.alertNotifications
       ? 'Alert notifications: on (one notification per alert, in place of network events)\n'
-      : 'Alert notifications: off (one notification per event). To turn them on: netq config ts add notifier alerts\n',
+      : 'Alert notifications: off (one notification per event). To turn them on: netq add notifier alerts\n',
     ...(running && status && now - status.updated > MAX_STATUS_AGE_MS
       ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
       : []),

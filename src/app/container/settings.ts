@@ -38,7 +38,7 @@ export function parseContainerSettings(role: ContainerRole, env: NodeJS.ProcessE
   }).flatMap(([word, value]) => (value ? [word, value] : []))
   const apiToken = env.NETQ_API_TOKEN
   if (apiToken && !API_TOKEN_PATTERN.test(apiToken))
-    throw reject('NETQ_API_TOKEN', 'expected a token from `netq config ts add api-token`')
+    throw reject('NETQ_API_TOKEN', 'expected a token from `netq add api-token`')
   const adminUser = env.NETQ_ADMIN_USER || undefined
   if (adminUser && !/^[a-z][a-z0-9_-]{0,31}$/.test(adminUser))
     throw reject('NETQ_ADMIN_USER', 'expected a lowercase user name')

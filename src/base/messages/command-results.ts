@@ -57,7 +57,7 @@ export const commandResults = defineCatalog({
   'alert-losses-kept': defineMessage(
     { problem: safeTextSchema },
     (f) =>
-      `The baseline may still expect what was lost (${f.problem}). If a check lists a Loss ID as accepted, run: netq config ts accept loss <id>`,
+      `The baseline may still expect what was lost (${f.problem}). If a check lists a Loss ID as accepted, run: netq accept loss <id>`,
   ),
   'accepted-node-kept': defineMessage(
     { hostname: safeTextSchema },

@@ -203,7 +203,7 @@ export const progressSteps = defineCatalog({
   'nobody-asks': defineMessage(
     { hostname: safeTextSchema },
     (f) =>
-      `No agent named ${f.hostname} is waiting for approval. Nothing was changed. To list pending agents: netq config ts show enrollment`,
+      `No agent named ${f.hostname} is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment`,
   ),
   'name-to-go': defineMessage(
     {
@@ -226,7 +226,7 @@ export const progressSteps = defineCatalog({
   'asker-changed': defineMessage(
     hosts,
     (f) =>
-      `The enrollment request for ${formatHosts(f)} has changed or no longer exists. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
+      `The enrollment request for ${formatHosts(f)} has changed or no longer exists. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq show enrollment`,
   ),
   'none-to-accept-at': noMasterMessage('approve agents'),
 
@@ -581,15 +581,15 @@ export const progressSteps = defineCatalog({
   'read-access-weaker': defineMessage(
     { saved: safeNameSchema, current: safeNameSchema },
     (f) =>
-      `Warning: read access was ${f.saved} when the backup was made. It is ${f.current} here, and a restore does not change it. To restrict it first: netq config ts set read-access ${f.saved}`,
+      `Warning: read access was ${f.saved} when the backup was made. It is ${f.current} here, and a restore does not change it. To restrict it first: netq set read-access ${f.saved}`,
   ),
   'enrollment-weaker': defineMessage(
     { saved: safeNameSchema },
     (f) =>
-      `Warning: the enrollment mode was ${f.saved} when the backup was made. It is open here, so any host can enroll, and a restore does not change that. To restrict it first: netq config ts set enrollment ${f.saved}`,
+      `Warning: the enrollment mode was ${f.saved} when the backup was made. It is open here, so any host can enroll, and a restore does not change that. To restrict it first: netq set enrollment ${f.saved}`,
   ),
   'backups-unencrypted': fixedMessage(
-    'Warning: backups were encrypted when this one was made. They are not here, and a restore does not change that. To encrypt them: netq config ts add backup-recipient <name> key <public-key>',
+    'Warning: backups were encrypted when this one was made. They are not here, and a restore does not change that. To encrypt them: netq add backup-recipient <name> key <public-key>',
   ),
   'look-at-backups': fixedMessage(
     'The restore continues in the background. To monitor progress: netq config ts show backups',
@@ -619,7 +619,7 @@ export const progressSteps = defineCatalog({
       `Locked out: ${f.address} is not recognized as an enrolled node, and sent ${pluralize(f.queries, 'query', 'queries')} without a token, the last at ${formatIsoSeconds(f.lastRead * 1000)}.`,
   ),
   'readers-need-token': fixedMessage(
-    'To keep such a client working, enroll it, or give it a token: netq config ts add api-token <name>',
+    'To keep such a client working, enroll it, or give it a token: netq add api-token <name>',
   ),
   'readers-observed-since': defineMessage(
     { server: safeNameSchema, since: numberFactSchema, truncated: booleanFactSchema },

@@ -189,7 +189,7 @@ export const queryWarnings = defineCatalog({
 
   // Telemetry servers.
   'probes-off': fixedMessage(
-    'Probes are off, so no real packets verify reachability. To turn them on, run: netq config ts set probes on',
+    'Probes are off, so no real packets verify reachability. To turn them on, run: netq set probes on',
   ),
   'agent-paths-untested': defineMessage(
     { count: numberFactSchema },
@@ -265,7 +265,7 @@ export const queryWarnings = defineCatalog({
   losses: defineMessage(
     { losses: numberFactSchema },
     (f) =>
-      `LOST: ${pluralize(f.losses, 'failure')} with a Loss ID used to work. If that is intended, run: netq config ts accept loss <id>`,
+      `LOST: ${pluralize(f.losses, 'failure')} with a Loss ID used to work. If that is intended, run: netq accept loss <id>`,
   ),
   'checks-excluded': defineMessage(
     { checks: textListSchema },
@@ -285,12 +285,12 @@ export const queryWarnings = defineCatalog({
   'suppression-over': defineMessage(
     { name: safeTextSchema, failures: numberFactSchema },
     (f) =>
-      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq del suppression ${toPrintable(f.name)}`,
   ),
   'suppression-ended': defineMessage(
     { name: safeTextSchema },
     (f) =>
-      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq del suppression ${toPrintable(f.name)}`,
   ),
 
   // Agents.
@@ -383,23 +383,23 @@ export const queryWarnings = defineCatalog({
       const identity = f.fingerprint === undefined ? 'no secret' : `fingerprint ${f.fingerprint}`
       return (
         `ASKING: another agent (${from}${identity}) has been claiming the hostname ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}; ` +
-        `its data is rejected. If that node was reinstalled: netq config ts accept agent ${toPrintable(f.hostname)}`
+        `its data is rejected. If that node was reinstalled: netq accept agent ${toPrintable(f.hostname)}`
       )
     },
   ),
   'more-names-asked-for': defineMessage(
     { agents: numberFactSchema },
-    (f) => `ASKING: and ${f.agents} more. To list them: netq config ts show enrollment`,
+    (f) => `ASKING: and ${f.agents} more. To list them: netq show enrollment`,
   ),
   'new-hosts-wait': defineMessage(
     { hosts: numberFactSchema },
     (f) =>
-      `ASKING: ${pluralize(f.hosts, 'new host is', 'new hosts are')} waiting for approval. For details: netq config ts show enrollment`,
+      `ASKING: ${pluralize(f.hosts, 'new host is', 'new hosts are')} waiting for approval. For details: netq show enrollment`,
   ),
   limited: defineMessage(
     { hostname: safeNameSchema, seconds: numberFactSchema, why: quotaReasons.schema },
     (f) =>
-      `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq config ts show limits`,
+      `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq show limits`,
   ),
   'more-limited': defineMessage(
     { hosts: numberFactSchema },
@@ -408,7 +408,7 @@ export const queryWarnings = defineCatalog({
   'hellos-late': defineMessage(
     { hellos: numberFactSchema, seconds: numberFactSchema },
     (f) =>
-      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. Check the hosts and new-hosts limits: netq config ts show limits`,
+      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. Check the hosts and new-hosts limits: netq show limits`,
   ),
 
   // Query arguments.
@@ -486,7 +486,7 @@ export const queryWarnings = defineCatalog({
   ),
 
   'no-flows': fixedMessage(
-    'No flow is declared or learned. Run: netq config ts set flow-learning on, or netq config ts add intent <file>',
+    'No flow is declared or learned. Run: netq set flow-learning on, or netq add intent <file>',
   ),
   'flows-cut': defineMessage(
     { count: numberFactSchema },
@@ -512,7 +512,7 @@ export const queryWarnings = defineCatalog({
     'TOO LARGE: these rules exceed the limits of an intent file. Remove some, or replace long lists with labels or prefixes.',
   ),
   'no-blueprint': fixedMessage(
-    'NO BLUEPRINT: the expected topology is not defined. To define it: netq config ts add blueprint <file>',
+    'NO BLUEPRINT: the expected topology is not defined. To define it: netq add blueprint <file>',
   ),
   'no-own-checks': fixedMessage(
     'NO CHECKS: no custom checks are defined. Add them as files in /etc/netq/checks.d on any server.',
@@ -522,7 +522,7 @@ export const queryWarnings = defineCatalog({
   'alerts-not-evaluated': defineMessage(
     { seconds: optionalField(numberFactSchema) },
     (f) =>
-      `NOT EVALUATED: ${f.seconds === undefined ? 'alerts have never been evaluated' : `alerts were last evaluated ${formatSeconds(f.seconds)} ago`}, so new faults are missing and listed ones may have ended. The notifier on the master evaluates them, from release 0.2.0. To check it: netq config ts show notifier`,
+      `NOT EVALUATED: ${f.seconds === undefined ? 'alerts have never been evaluated' : `alerts were last evaluated ${formatSeconds(f.seconds)} ago`}, so new faults are missing and listed ones may have ended. The notifier on the master evaluates them, from release 0.2.0. To check it: netq show channels`,
   ),
   'alerts-incomplete': defineMessage(
     { problem: safeTextSchema },
@@ -532,7 +532,7 @@ export const queryWarnings = defineCatalog({
     'The history does not record whether alerts were being evaluated. To verify the network at that time: netq check all around <time>',
   ),
   'alerts-not-sent': fixedMessage(
-    'Alert notifications are off, so the integrations get single events. To send alerts: netq config ts add notifier alerts',
+    'Alert notifications are off, so the channels get single events. To send alerts: netq add notifier alerts',
   ),
   'unknown-alert': defineMessage(
     { id: safeNameSchema },

@@ -121,32 +121,32 @@ export const securityFindings = defineCatalog({
 
 export type SecurityFinding = CatalogValue<typeof securityFindings>
 
-const FORWARD_AUDIT_COMMAND = 'netq config ts set audit-syslog <ip> protocol tls ca <file>'
+const FORWARD_AUDIT_COMMAND = 'netq set audit-syslog <ip> protocol tls ca <file>'
 
 /** `unknown` findings are the things that could not be checked. */
 const REMEDIES: Readonly<
   Record<SecurityFinding['code'], readonly [status: 'weak' | 'unknown', fix: string]>
 > = {
-  'open-read-access': ['weak', 'netq config ts set read-access enrolled'],
-  'open-enrollment': ['weak', 'netq config ts set enrollment token'],
-  'open-store-access': ['weak', 'netq config ts set store-access enrolled'],
+  'open-read-access': ['weak', 'netq set read-access enrolled'],
+  'open-enrollment': ['weak', 'netq set enrollment token'],
+  'open-store-access': ['weak', 'netq set store-access enrolled'],
   'store-access-ignored': ['weak', 'upgrade netq-agent and netq-ts on them'],
   'store-access-unconfirmed': ['unknown', 'netq config ts show server'],
-  'clear-text-permitted': ['weak', 'netq config ts set clear-text refused'],
-  'clear-text-unconfirmed': ['unknown', 'netq config ts show clear-text'],
+  'clear-text-permitted': ['weak', 'netq set clear-text refused'],
+  'clear-text-unconfirmed': ['unknown', 'netq show clear-text'],
   'hosts-without-secret': [
     'weak',
     'upgrade each node and give it a unique hostname; if it is gone: netq decommission <hostname>',
   ],
   'hosts-known-by-address': [
     'weak',
-    'upgrade each node and give it a unique hostname, or: netq config ts set read-access token',
+    'upgrade each node and give it a unique hostname, or: netq set read-access token',
   ],
   'tokens-without-expiry': [
     'weak',
-    'netq config ts add api-token <new-name> expires 90d, and then: netq config ts del api-token <name>',
+    'netq add api-token <new-name> expires 90d, and then: netq del api-token <name>',
   ],
-  'backups-not-encrypted': ['weak', 'netq config ts add backup-recipient <name> key <public-key>'],
+  'backups-not-encrypted': ['weak', 'netq add backup-recipient <name> key <public-key>'],
   'unencrypted-backups-remain': ['weak', 'on each of them: netq config ts backup'],
   'unencrypted-history-remains': ['weak', 'on each of them, with netq 0.3.0 or later: netq config ts backup'],
   'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
@@ -155,10 +155,7 @@ const REMEDIES: Readonly<
   'key-rotation-unfinished': ['weak', 'resolve what it waits for, as shown by: netq config ts show server'],
   'redis-not-restarted': ['weak', 'replicas restart by themselves; on the master: netq config ts step-down'],
   'audit-not-forwarded': ['weak', FORWARD_AUDIT_COMMAND],
-  'audit-forwarding-fails': [
-    'weak',
-    'restore the syslog server, and verify with: netq config ts show audit-syslog',
-  ],
+  'audit-forwarding-fails': ['weak', 'restore the syslog server, and verify with: netq show audit-syslog'],
   'audit-forwarded-in-clear': ['weak', FORWARD_AUDIT_COMMAND],
   'servers-outdated': ['weak', 'upgrade the packages netq-agent and netq-ts on them'],
   'servers-unchecked': ['unknown', 'netq config ts show server'],

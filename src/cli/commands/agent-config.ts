@@ -214,7 +214,7 @@ export const addAgentServers: CommandHandler = async (args, context) => {
   const token = typeof args.token === 'string' ? args.token : undefined
   if (token !== undefined && !/^[\w-]{1,128}$/.test(token)) {
     throw new UserError(
-      'invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq config ts add enrollment-token <name>',
+      'invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq add enrollment-token <name>',
     )
   }
   const options = Object.entries({ port, vrf, token }).filter(([, value]) => value !== undefined)
@@ -304,7 +304,7 @@ export const addNodeApiToken: CommandHandler = async (_args, context) => {
   const token = (await readSecretLine('API token: ')).trim()
   if (!API_TOKEN_PATTERN.test(token))
     throw new UserError(
-      'standard input does not hold an API token. Nothing was changed. To create one, run on a telemetry server: netq config ts add api-token <name>',
+      'standard input does not hold an API token. Nothing was changed. To create one, run on a telemetry server: netq add api-token <name>',
     )
   writeNodeApiToken(paths, token)
   return succeed(context.io, 'Saved the API token. Queries from this node present it from now on.')

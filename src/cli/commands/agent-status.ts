@@ -90,8 +90,8 @@ export function listAgentWarnings(
     const fingerprintHint =
       status.fingerprint === undefined ? '' : `; this agent's fingerprint is ${status.fingerprint}`
     lines.push(
-      `Enrollment has been pending approval for ${duration} (on a telemetry server, run: netq config ts show ` +
-        `enrollment${fingerprintHint}). Updates are spooled and will be sent after approval`,
+      `Enrollment has been pending approval for ${duration} (on a telemetry server, run: netq show enrollment` +
+        `${fingerprintHint}). Updates are spooled and will be sent after approval`,
     )
   } else if (status.state === 'refused') {
     lines.push(`Updates have been rejected for ${duration}: they are spooled and will be sent later`)

@@ -276,7 +276,7 @@ const helpCommands: readonly CliCommand[] = [
   {
     usage: 'help [<keywords>...]',
     summary: 'Search command syntax by keyword, falling back to the descriptions',
-    values: { keywords: 'whole or partial words: netq help notifier add' },
+    values: { keywords: 'whole or partial words: netq help channel add' },
     handledBy: 'here',
     run: printHelp,
   },

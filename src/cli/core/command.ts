@@ -2,7 +2,7 @@ import { compileUsage, type UsageGrammar } from '../../base/grammar/grammar.ts'
 import { findPlaceholderHelp, type PlaceholderHelp } from '../../base/grammar/placeholder-types.ts'
 import type { AdminRoute } from '../../base/protocol/route.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { toObjectForm } from '../parse/object-forms.ts'
+import { renamePlaceholders, toObjectForm } from '../parse/object-forms.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './target-servers.ts'
 
@@ -104,7 +104,9 @@ export function getCommandGrammar(command: CliCommand): UsageGrammar {
 
 /** Returns the usage lines shown in help, including `netq`. */
 export function formatUsageLines(command: CliCommand): string[] {
-  return (command.displayUsage ?? [command.usage]).map((line) => `netq ${toObjectForm(line)}`)
+  return (command.displayUsage ?? [command.usage]).map(
+    (line) => `netq ${renamePlaceholders(toObjectForm(line))}`,
+  )
 }
 
 /** Also has the earlier forms that start with `config ts`. */

@@ -10,6 +10,7 @@ import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/l
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { type ParsedErrorResponse, parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { toObjectForm } from '../parse/object-forms.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
@@ -346,7 +347,9 @@ function formatUnreachableError(
   const noneRunning = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
     const verifyCommand = findVerifyCommand(command, commands)
-    lines.push(`The change may or may not have been applied. To check, run: netq ${verifyCommand}`)
+    lines.push(
+      `The change may or may not have been applied. To check, run: netq ${toObjectForm(verifyCommand)}`,
+    )
   } else if (command.mutates) lines.push('Nothing was changed.')
   // systemd restarts a daemon that fails at startup and keeps its socket open; only the log shows the cause.
   if (!noneRunning && onlyFailure)

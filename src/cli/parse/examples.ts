@@ -53,9 +53,9 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     title: 'Run checks on a schedule and get notified of failures',
     steps: {
       'show validation': 'show the latest result of each check; all checks run hourly',
-      'config ts add validation peering type bgp every 5m': 'run one check more often, with notifications',
+      'add validation peering type bgp every 5m': 'run one check more often, with notifications',
       'show validation peering': 'show its latest result, run time and number of items checked',
-      'config ts add blueprint topology.dot': 'set the expected cabling for check topology',
+      'add blueprint topology.dot': 'set the expected cabling for check topology',
     },
   },
   'check mtu': {
@@ -114,7 +114,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
       'leaf01 show changes between 2h and now': 'list all changes on a node, newest first',
       'show bgp changes': 'list BGP session changes in the last hour',
       'diff 2h now': 'show the net difference between 2 hours ago and now',
-      'config ts add snapshot before-upgrade': 'on a server: save the current time as a snapshot',
+      'add snapshot before-upgrade': 'on a server: save the current time as a snapshot',
       'diff before-upgrade now': 'use the snapshot name wherever a time is accepted',
     },
   },

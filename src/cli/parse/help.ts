@@ -19,6 +19,7 @@ import {
   joinAlternatives,
   quoteWordsForError,
 } from './match.ts'
+import { renamePlaceholders } from './object-forms.ts'
 import { mayContainSecret } from './secret-words.ts'
 
 const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
@@ -104,7 +105,7 @@ export async function printContextHelp(
   await printCommands(matching, io)
   const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
   const subject = mayContainSecret(words) ? 'The command' : quoteWordsForError(words)
-  return printResult(io, `\n${subject} ${hint}.\n`)
+  return printResult(io, `\n${subject} ${renamePlaceholders(hint)}.\n`)
 }
 
 const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
@@ -113,7 +114,7 @@ const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
 function formatCommandHelp(command: CliCommand): string {
   const values = getCommandGrammar(command).values.flatMap((name) => {
     const description = getValueHelp(command, name)?.description
-    return description === undefined ? [] : [[`<${name}>`, description] as const]
+    return description === undefined ? [] : [[renamePlaceholders(`<${name}>`), description] as const]
   })
   const width = Math.max(...values.map(([name]) => name.length))
   const lines = [

@@ -21,7 +21,7 @@ import {
   toCanonicalArgs,
   toCanonicalCommand,
 } from './aliases.ts'
-import { addsChannel, listObjectReadings, toObjectForm } from './object-forms.ts'
+import { addsChannel, listObjectReadings, renamePlaceholders, toTypedForm } from './object-forms.ts'
 import { adviseOnOtherTool } from './other-tools.ts'
 import {
   hasSiteToken,
@@ -89,9 +89,12 @@ export function selectReading(commands: Commands, words: Words): Words {
 function diagnoseReading(commands: Commands, words: Words): UsageProblem {
   const reading = selectReading(commands, words)
   const found = diagnoseUnknown(selectSpelling(commands, reading), reading)
-  if (words[0] === 'config') return found
-  const problem = found.problem.replace(quoteWordsForError(reading), () => quoteWordsForError(words))
-  return { ...found, problem: problem.replace(/(?<=`)config ts [^`]*/g, toObjectForm) }
+  const problem = renamePlaceholders(found.problem)
+  if (words[0] === 'config') return { ...found, problem }
+  const shorten = (text: string) =>
+    text.replace(/(?<=`|netq )config ts [^`]*/g, (command) => toTypedForm(command, words))
+  const quoted = problem.replace(quoteWordsForError(reading), () => quoteWordsForError(words))
+  return { ...found, problem: shorten(quoted), usage: found.usage.map(shorten) }
 }
 
 /** Locates the mistake by the number of its word. */

@@ -27,6 +27,7 @@ const toChannelCommand = (type: string): string => `config ts add notifier ${typ
 const RENAMED: readonly (readonly [form: string, command: string])[] = [
   ...CHANNEL_TYPES.map((type) => [`add channel ${type}`, toChannelCommand(type)] as const),
   ['add filter', 'config ts add notifier filter'],
+  ['del filter', 'config ts del notifier filter'],
   ['test channel', 'config ts notifier test'],
   ['show channels', 'config ts show notifier'],
 ]
@@ -121,10 +122,20 @@ function listHostReadings([host = '', ...rest]: Words, isCommandPrefix: CommandP
 const LONG_FORM_PATTERN =
   /^config ts (\w+ (server|history|backups|security|drill|certificate)|show (probes|retention|validation))\b/
 
+/** `<integration>` keeps its name in the grammar, where it is the key of a released argument. */
+export const renamePlaceholders = (text: string): string => text.replaceAll('<integration>', '<channel>')
+
 /** Returns a usage line or an example, without `netq`, in the form that help shows. */
 export function toObjectForm(line: string): string {
   const [form, command = ''] = RENAMED.find(([, one]) => `${line} `.startsWith(`${one} `)) ?? []
   if (form) return form + line.slice(command.length)
   const [, verb = ''] = /^config ts (\S+) /.exec(line) ?? []
-  return VERBS.has(verb) && !LONG_FORM_PATTERN.test(line) ? line.slice('config ts '.length) : line
+  const isObjectVerb = verb.split('|').every((one) => VERBS.has(one))
+  return isObjectVerb && !LONG_FORM_PATTERN.test(line) ? line.slice('config ts '.length) : line
+}
+
+/** Like toObjectForm, but `add notifier` without a type is `add channel` for a user who has typed that. */
+export function toTypedForm(line: string, [, noun = '']: Words): string {
+  const form = toObjectForm(line)
+  return noun.startsWith('channel') ? form.replace(/^add notifier\b/, 'add channel') : form
 }

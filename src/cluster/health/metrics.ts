@@ -48,7 +48,7 @@ const HELP = {
   agents: 'Number of agents by status, as shown by netq show agents.',
   agents_unreadable:
     'Number of agents that failed to collect the table, as of their last heartbeat; that data is stale.',
-  agents_asking: 'Number of agents pending operator approval, as shown by netq config ts show enrollment.',
+  agents_asking: 'Number of agents pending operator approval, as shown by netq show enrollment.',
   agents_spooled_batches:
     'Number of batches spooled on all agents, as of their last heartbeats. Includes acknowledged batches that are not confirmed on disk yet, so it is above 0 on a healthy cluster.',
   agents_spooled_batches_max: 'Largest number of batches spooled on a single agent.',

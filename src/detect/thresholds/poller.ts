@@ -71,7 +71,7 @@ export class ThresholdPoller {
       const deleted = rule.channels.filter((name) => !channels.includes(name))
       if (deleted.length === 0) continue
       const fallback = channels.length > 0 ? `notifying ${channels.join(', ')}` : 'using the filters'
-      this.log.warning(`threshold rule ${rule.name}: no integration named ${deleted.join(', ')}; ${fallback}`)
+      this.log.warning(`threshold rule ${rule.name}: no channel named ${deleted.join(', ')}; ${fallback}`)
     }
   }
 

@@ -13,6 +13,6 @@ export function describeCa(text: string): string {
 /** Returns advice to append to an error code that means an unknown issuer, or else ''. */
 export function adviseOnUnknownCa(code: string): string {
   return /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/.test(code)
-    ? ": the certificate is not signed by a trusted CA; install the CA on all servers, or set the integration's `ca`"
+    ? ": the certificate is not signed by a trusted CA; install the CA on all servers, or set the channel's `ca`"
     : ''
 }

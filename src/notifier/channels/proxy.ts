@@ -4,6 +4,6 @@ import { isProxyVariableIgnored, type ProxyEnvironment } from '../../base/http/c
 export function listProxyWarnings(env: ProxyEnvironment): string[] {
   return ['HTTPS_PROXY', 'HTTP_PROXY'].flatMap((name) => {
     if (!isProxyVariableIgnored(env, name)) return []
-    return `${name} of netq-notifier is not an http:// or https:// proxy URL and is ignored: integrations without \`proxy\` in netq.yml connect directly. Correct or unset it with: systemctl edit netq-notifier`
+    return `${name} of netq-notifier is not an http:// or https:// proxy URL and is ignored: channels without \`proxy\` in netq.yml connect directly. Correct or unset it with: systemctl edit netq-notifier`
   })
 }

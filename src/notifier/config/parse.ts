@@ -155,8 +155,8 @@ function parseOutputKeyword(output: unknown): 'ALL' | 'None' | undefined {
 function validateNames(file: ParsedYamlFile): ConfigIssue[] {
   const errors: ConfigIssue[] = []
   const integrations = new Set<unknown>()
-  for (const kind of ['integration', 'filter', 'silence']) {
-    const section = `notifier-${kind}s`
+  for (const kind of ['channel', 'filter', 'silence']) {
+    const section = kind === 'channel' ? 'notifier-integrations' : `notifier-${kind}s`
     const seen = section === 'notifier-integrations' ? integrations : new Set<unknown>()
     for (const [index, { name }] of getEntries(file, section)) {
       if (typeof name !== 'string') continue
@@ -200,7 +200,7 @@ export function validateOutput(
     return output.length === 1 ? undefined : `\`output\` cannot combine ${name} with other outputs`
   if (integrations.has(name) || name === 'syslog') return undefined
   const known = integrations.size === 0 ? 'none is configured' : `configured: ${[...integrations].join(', ')}`
-  return `\`output\` refers to unknown integration ${name} (${known})`
+  return `\`output\` refers to unknown channel ${name} (${known})`
 }
 
 function getEntries({ value }: ParsedYamlFile, section: string): [number, Record<string, unknown>][] {

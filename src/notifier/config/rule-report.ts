@@ -104,7 +104,7 @@ function listOrderWarnings(filter: NotifierFilter, filters: readonly NotifierFil
   // `default` is only there for what is left.
   if (!earlier || filter.name === 'default') return []
   return [
-    `no event reaches the filter ${filter.name}, because ${earlier.name} matches first. To move it: netq config ts add notifier filter ${filter.name} before ${earlier.name}`,
+    `no event reaches the filter ${filter.name}, because ${earlier.name} matches first. To move it: netq add filter ${filter.name} before ${earlier.name}`,
   ]
 }
 

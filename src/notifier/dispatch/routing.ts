@@ -138,9 +138,7 @@ function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts:
       (name) => !needsCoveredEvent(event, name, settings),
     )
     if (prefersAlerts && hasIntegration && isReplacedByAlert(event, filter)) {
-      lines.push(
-        '  the integrations get the alert that covers this event; to follow it, explain `type Alert`',
-      )
+      lines.push('  the channels get the alert that covers this event; to follow it, explain `type Alert`')
       continue
     }
     for (const name of listFilterReceivers(filter, settings)) {

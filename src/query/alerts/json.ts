@@ -157,7 +157,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
     },
     alertNotifications: {
       ...orNull(booleanSchema),
-      description: 'true if alerts are sent to the integrations; null for an earlier time',
+      description: 'true if alerts are sent to the channels; null for an earlier time',
     },
     probesOn: {
       ...orNull(booleanSchema),

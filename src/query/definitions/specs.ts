@@ -91,7 +91,7 @@ export const builtinQueries = withNames({
   },
   'learned-intent': {
     usage: 'show learned-intent [around <text-time>] [json]',
-    summary: 'Print the baseline as an intent file, to edit and pass to netq config ts add intent',
+    summary: 'Print the baseline as an intent file, to edit and pass to netq add intent',
     queryClass: 'compared',
   },
   'mac-history': {

@@ -90,7 +90,7 @@ export function buildOpenApiDocument(): object {
         token: {
           type: 'http',
           scheme: 'bearer',
-          description: 'To create a token, run on a telemetry server: netq config ts add api-token <name>',
+          description: 'To create a token, run on a telemetry server: netq add api-token <name>',
         },
       },
       schemas: {

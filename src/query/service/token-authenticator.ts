@@ -46,7 +46,7 @@ export class TokenAuthenticator {
   async authenticate(incoming: IncomingMessage): Promise<TokenGrant> {
     const text = readBearerToken(incoming)
     if (text === undefined) {
-      const detail = 'An API token is required. To create one, run: netq config ts add api-token <name>'
+      const detail = 'An API token is required. To create one, run: netq add api-token <name>'
       throw new HttpError(401, 'no-token', detail, buildChallenge())
     }
     const grant = await this.deps.token(text, incoming.socket)
@@ -64,7 +64,7 @@ export class TokenAuthenticator {
       grant.until! <= Date.now()
         ? `expired at ${formatIsoSeconds(grant.until!)}`
         : `is dated ${formatIsoSeconds(grant.created!)}, so a server's clock is or was wrong`
-    const detail = `API token ${grant.name} ${problem}. To create a new one, run: netq config ts add api-token ${grant.name}`
+    const detail = `API token ${grant.name} ${problem}. To create a new one, run: netq add api-token ${grant.name}`
     throw new HttpError(401, 'expired-token', detail, headers)
   }
 
@@ -78,7 +78,7 @@ export class TokenAuthenticator {
     const { name, scopes = DEFAULT_TOKEN_SCOPES } = grant
     if (required.every((scope) => scopes.includes(scope))) return
     this.record(incoming, grant, 'insufficient-scope')
-    const detail = `API token ${name} has the scope ${scopes.join(',')}, and this query needs ${required.join(',')}. To create such a token, run: netq config ts add api-token <name> scope ${required.join(',')}`
+    const detail = `API token ${name} has the scope ${scopes.join(',')}, and this query needs ${required.join(',')}. To create such a token, run: netq add api-token <name> scope ${required.join(',')}`
     throw new HttpError(403, 'insufficient-scope', detail, buildChallenge('insufficient_scope'))
   }
 

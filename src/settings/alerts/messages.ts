@@ -8,9 +8,9 @@ export const alertSettingErrors = withHttpStatus(400, {
 
 export const alertSettingResults = {
   'alert-notifications-on': fixedMessage(
-    'Alert notifications are on. Integrations get one Alert event when an alert fires and one when it resolves, in place of the network events that alerts cover. Syslog, and filters with a rule on type or message, still get those events.',
+    'Alert notifications are on. Channels get one Alert event when an alert fires and one when it resolves, in place of the network events that alerts cover. Syslog, and filters with a rule on type or message, still get those events.',
   ),
   'alert-notifications-off': fixedMessage(
-    'Alert notifications are off. Integrations get each network event. To list the alerts: netq show alerts',
+    'Alert notifications are off. Channels get each network event. To list the alerts: netq show alerts',
   ),
 }

@@ -98,7 +98,7 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
     { header: 'Expires', cell: formatExpiry },
     { header: 'Last Used', cell: formatLastUse },
   ],
-  emptyText: 'No API tokens are configured. To create one, run: netq config ts add api-token <name>',
+  emptyText: 'No API tokens are configured. To create one, run: netq add api-token <name>',
 }
 
 function parseScopes(typed: unknown): TokenScope[] {

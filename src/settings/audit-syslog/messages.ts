@@ -17,8 +17,7 @@ export const auditSyslogErrors = {
 export const auditSyslogResults = {
   'audit-syslog-set': defineMessage(
     serverFacts,
-    (f) =>
-      `The audit log will be forwarded to ${f.server}. To check that it arrives: netq config ts show audit-syslog`,
+    (f) => `The audit log will be forwarded to ${f.server}. To check that it arrives: netq show audit-syslog`,
   ),
   'audit-syslog-deleted': fixedMessage('The audit log is no longer forwarded.'),
 }

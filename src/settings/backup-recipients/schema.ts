@@ -56,5 +56,5 @@ export const backupRecipientSetting: NamedSettingDefinition<BackupRecipient> = {
     { header: 'By', cell: ({ by }) => by },
   ],
   emptyText:
-    'Backups are not encrypted. To encrypt them, run: netq config ts add backup-recipient <name> key <public-key>',
+    'Backups are not encrypted. To encrypt them, run: netq add backup-recipient <name> key <public-key>',
 }

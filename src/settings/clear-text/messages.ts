@@ -21,5 +21,5 @@ export const clearTextResults = {
   'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
   ),
-  'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
+  'look-at-clear-text': fixedMessage('To verify: netq show clear-text'),
 }

@@ -8,7 +8,7 @@ export const APPROVE_AGENT_ACTION: AdminAction = {
   fields: {
     host: { label: 'Host', completeAfter: ['config', 'ts', 'accept', 'agent'] },
     // Required: otherwise another agent could claim the name between the preview and the confirmation.
-    fingerprint: { label: 'Fingerprint', hint: 'see: netq config ts show enrollment' },
+    fingerprint: { label: 'Fingerprint', hint: 'see: netq show enrollment' },
   },
   toWords: ({ host = '', fingerprint = '' }) => [
     'config',

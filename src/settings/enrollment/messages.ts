@@ -46,7 +46,7 @@ export const enrollmentResults = {
   'agent-revoked': defineMessage(
     { hostnames: textListSchema },
     (f) =>
-      `Revoked the agent of ${f.hostnames.join(', ')}. The data is kept. If the node has an enrollment token, delete that too, or it can enroll under another name. To admit an agent again: netq config ts accept agent <hostname>`,
+      `Revoked the agent of ${f.hostnames.join(', ')}. The data is kept. If the node has an enrollment token, delete that too, or it can enroll under another name. To admit an agent again: netq accept agent <hostname>`,
   ),
   'enrolment-token-deleted': defineMessage(
     nameFacts,

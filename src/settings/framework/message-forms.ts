@@ -14,7 +14,7 @@ export const defineInvalidSetting = (subject: string, usualCause: string) =>
   )
 
 const formatListHint = (plural: string, keyword: string) =>
-  `Nothing was changed. To list the ${plural}: netq config ts show ${keyword}`
+  `Nothing was changed. To list the ${plural}: netq show ${keyword}`
 
 /** `keyword` is the word in `netq config ts show <keyword>`. */
 export const defineUnknownName = (noun: string, plural: string, keyword: string) =>
@@ -31,7 +31,7 @@ export const defineDuplicateName = (noun: string, plural: string, keyword: strin
 
 export const defineTooMany = (plural: string, keyword: string) =>
   fixedMessage(
-    `The limit of 100 ${plural} has been reached. Nothing was changed. To delete one: netq config ts del ${keyword} <name>`,
+    `The limit of 100 ${plural} has been reached. Nothing was changed. To delete one: netq del ${keyword} <name>`,
   )
 
 export const defineUnverifiedRestriction = (what: string) =>

@@ -25,7 +25,7 @@ export const labelErrors = {
     'many-labels': defineMessage(
       { hostname: safeTextSchema, limit: numberFactSchema },
       (f) =>
-        `${f.hostname} would exceed the limit of ${f.limit} labels. Nothing was changed. Delete one first: netq config ts del label ${f.hostname} <key>`,
+        `${f.hostname} would exceed the limit of ${f.limit} labels. Nothing was changed. Delete one first: netq del label ${f.hostname} <key>`,
     ),
     'large-labels': fixedMessage(
       'The labels would exceed the limit of four million characters. Nothing was changed. Import fewer hosts or keys.',

@@ -148,7 +148,7 @@ export type IntegrationOfType<Type extends Integration['type']> = Extract<Integr
 export function integrationSchema(zod: typeof z) {
   const schemas = CHANNEL_TYPES.map(({ schema }) => schema(zod)) as unknown as [IntegrationSchema]
   return zod.discriminatedUnion('type', schemas, {
-    error: `an integration requires a \`type\`, one of ${CHANNEL_TYPES.map(({ type }) => type).join(', ')}`,
+    error: `a channel requires a \`type\`, one of ${CHANNEL_TYPES.map(({ type }) => type).join(', ')}`,
   })
 }
 

@@ -43,7 +43,7 @@ export const RULE_HELP = {
   key: { description: FILTER_RULE_KEYS.join(', '), choices: FILTER_RULE_KEYS },
   value: `regular expression that matches the whole value: leaf-.*; for hostname also labels: role=leaf; event types are ${EVENT_TYPES.join(', ')}`,
 }
-const EXISTING_NAME_HELP = 'name, as listed by `show notifier`'
+const EXISTING_NAME_HELP = 'name, as listed by `show channels`'
 
 /** Returns the keyword that was typed out of a choice. */
 const findChoice = <Word extends string>(args: QueryArguments, words: readonly Word[]): Word | undefined =>
@@ -161,12 +161,12 @@ export const notifierCommands: AdminCommandSpecs = {
     ...edit((args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) })),
   },
   [`${ADD} filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <integration>]`]: {
-    summary: 'Route events to integrations by regular expression. The first matching filter applies',
+    summary: 'Route events to channels by regular expression. The first matching filter applies',
     values: {
       ...RULE_HELP,
       name: 'up to 64 characters; reuse a name to add a rule or output, or to move the filter',
       anchor: { description: 'existing filter (default: before the default filter)', completeFrom: 'filter' },
-      integration: { description: 'comma-separated integrations, ALL or None', completeFrom: 'integrations' },
+      integration: { description: 'comma-separated channels, ALL or None', completeFrom: 'integrations' },
     },
     examples: [`netq ${ADD} filter lab rule hostname 'lab-.*' output None`],
     ...edit(({ name, before, after, anchor, key, value, integration }) => ({
@@ -211,7 +211,7 @@ export const notifierCommands: AdminCommandSpecs = {
     ...edit(() => ({ do: 'del-syslog' })),
   },
   [`config ts del notifier (${DELETABLE_KINDS.join('|')}) <name>`]: {
-    summary: 'Delete an integration, a filter or a silence',
+    summary: 'Delete a channel, a filter or a silence',
     values: { name: { description: EXISTING_NAME_HELP, completeFrom: 'chosen' } },
     ...edit((args) => ({ do: 'del', what: findChoice(args, DELETABLE_KINDS)!, name: String(args.name) })),
   },
@@ -222,11 +222,11 @@ export const notifierCommands: AdminCommandSpecs = {
     body: ({ integration }) => ({ do: 'delete', what: 'channels', name: integration }),
   },
   'config ts show notifier': {
-    summary: 'Show the integrations and their delivery status, the filters and the silences',
+    summary: 'Show the channels and their delivery status, the filters and the silences',
     route: showNotifierRoute,
   },
   'config ts notifier test <integration>': {
-    summary: 'Send a test notification to an integration',
+    summary: 'Send a test notification to a channel',
     values: { integration: { description: EXISTING_NAME_HELP, completeFrom: 'integrations' } },
     route: testNotifierRoute,
     body: ({ integration }) => ({ integration }),

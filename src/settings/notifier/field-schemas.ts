@@ -25,20 +25,16 @@ export function integrationEntrySchema<Type extends string, Shape extends z.core
     ca: caSchema(zod).optional(),
     corrections: zod.boolean('`corrections` must be True or False').optional(),
   }
-  return strictMappingSchema(
-    zod,
-    shape,
-    'an integration must be a mapping with keys such as `name` and `type`',
-  )
+  return strictMappingSchema(zod, shape, 'a channel must be a mapping with keys such as `name` and `type`')
 }
 
 function nameSchema({ string }: typeof z) {
   const message =
-    'an integration requires a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces'
+    'a channel requires a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces'
   return string(message)
     .regex(/^[a-z\d][\w.-]{0,63}$/i, message)
     .refine((name) => !RESERVED_NAMES.some((reserved) => reserved.toLowerCase() === name.toLowerCase()), {
-      error: `these integration names are reserved: ${RESERVED_NAMES.join(', ')}`,
+      error: `these channel names are reserved: ${RESERVED_NAMES.join(', ')}`,
     })
 }
 
@@ -80,7 +76,7 @@ function caSchema({ string }: typeof z) {
   return string(message)
     .max(MAX_CA_CHARS, { error: `\`ca\` must be at most ${MAX_CA_CHARS} characters`, abort: true })
     .refine((text) => !/^\S+\.(pem|crt|cer)$/.test(text), {
-      error: `${message}, not a path. Paste the file, or give it to: netq config ts add notifier ... ca <file>`,
+      error: `${message}, not a path. Paste the file, or give it to: netq add channel ... ca <file>`,
       abort: true,
     })
     .refine((text) => !text.includes('PRIVATE KEY-----'), {

@@ -27,8 +27,7 @@ export const notifierErrors = {
   ...withHttpStatus(404, {
     'no-integration': defineMessage(
       { name: safeTextSchema, known: textListSchema },
-      (f) =>
-        `Unknown integration ${f.name}. Nothing was sent. Configured integrations: ${f.known.join(', ')}`,
+      (f) => `Unknown channel ${f.name}. Nothing was sent. Configured channels: ${f.known.join(', ')}`,
     ),
     'no-filter': defineMessage(
       { name: safeTextSchema, known: textListSchema },
@@ -47,12 +46,12 @@ export const notifierErrors = {
     'of-another-type': defineMessage(
       { name: safeTextSchema, type: safeTextSchema },
       (f) =>
-        `An integration named ${f.name} already exists with type ${f.type}. Nothing was changed. Choose another name`,
+        `A channel named ${f.name} already exists with type ${f.type}. Nothing was changed. Choose another name`,
     ),
     'in-use': defineMessage(
       { name: safeTextSchema, filters: textListSchema },
       (f) =>
-        `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq config ts del notifier filter ${f.filters[0]}`,
+        `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq del filter ${f.filters[0]}`,
     ),
     'test-not-taken': defineMessage(
       { name: safeTextSchema, problem: safeTextSchema },
@@ -61,14 +60,17 @@ export const notifierErrors = {
   }),
 }
 
+/** The fact keeps its released value, which scripts may match. */
+const toNoun = (what: string): string => (what === 'integration' ? 'channel' : what)
+
 export const notifierResults = {
   'item-added': defineMessage(
     { what: safeNameSchema, name: safeTextSchema },
-    (f) => `Added ${f.what} ${f.name}.`,
+    (f) => `Added ${toNoun(f.what)} ${f.name}.`,
   ),
   'item-changed': defineMessage(
     { what: safeNameSchema, name: safeTextSchema },
-    (f) => `Updated ${f.what} ${f.name}.`,
+    (f) => `Updated ${toNoun(f.what)} ${f.name}.`,
   ),
   'item-deleted': defineMessage(
     { what: safeNameSchema, name: safeTextSchema },

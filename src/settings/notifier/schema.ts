@@ -44,7 +44,7 @@ function buildFileSchema(zod: typeof z) {
     },
     '`netq-notifier` must be a mapping',
   ).partial()
-  const outputError = '`output` must be a list of integrations, [ALL] or [None]'
+  const outputError = '`output` must be a list of channels, [ALL] or [None]'
   const filter = strictMappingSchema(
     zod,
     {

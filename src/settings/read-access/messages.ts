@@ -18,6 +18,6 @@ export const readAccessResults = {
     (f) => `Read access is now ${f.mode}: ${READ_ACCESS_DESCRIPTIONS[f.mode]}.`,
   ),
   'nodes-need-token': fixedMessage(
-    'To create a token: netq config ts add api-token <name>. To enter it on a node: sudo netq config add api-token. Nodes with netq 0.1.0 can no longer run queries.',
+    'To create a token: netq add api-token <name>. To enter it on a node: sudo netq config add api-token. Nodes with netq 0.1.0 can no longer run queries.',
   ),
 }

@@ -63,7 +63,7 @@ export const siteSetting: NamedSettingView<Site> = {
     { header: 'By', cell: ({ by }) => by },
     { header: 'Fingerprints', cell: formatPins },
   ],
-  emptyText: 'No sites are configured. To add one, run: netq config ts add site <name> server <addresses>',
+  emptyText: 'No sites are configured. To add one, run: netq add site <name> server <addresses>',
 }
 
 /** Lists the sites that a query can name, with this cluster first, whether or not it has a name. */

@@ -22,7 +22,7 @@ export const snapshotErrors = {
     'moment-taken': defineMessage(
       { name: safeTextSchema },
       (f) =>
-        `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq config ts del snapshot ${f.name}`,
+        `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq del snapshot ${f.name}`,
     ),
     'many-moments': defineTooMany('snapshots', 'snapshot'),
   }),

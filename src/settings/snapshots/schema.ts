@@ -43,5 +43,5 @@ export const snapshotSetting: NamedSettingDefinition<NamedSnapshot> = {
     { header: 'That Is', cell: ({ time }, now) => `${formatAge(now - time)} ago` },
     { header: 'By', cell: ({ by }) => by },
   ],
-  emptyText: 'No snapshots exist. To create one, run: netq config ts add snapshot <name>',
+  emptyText: 'No snapshots exist. To create one, run: netq add snapshot <name>',
 }

@@ -7,6 +7,6 @@ export const storeAccessErrors = withHttpStatus(409, {
   'agents-without-login': defineMessage(
     { hosts: textListSchema, more: numberFactSchema },
     (f) =>
-      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq config ts revoke agent <hostname>`,
+      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq revoke agent <hostname>`,
   ),
 })

@@ -31,9 +31,9 @@ const OPTION_HELP = {
   span: 'how long the rule must be true before its alert fires: 5m (default: 0s)',
   channels: {
     ...CHANNELS_HELP,
-    description: 'comma-separated integrations to notify (default: the filters)',
+    description: 'comma-separated channels to notify (default: the filters)',
   },
-  'dropped-channels': { ...CHANNELS_HELP, description: 'comma-separated integrations to stop notifying' },
+  'dropped-channels': { ...CHANNELS_HELP, description: 'comma-separated channels to stop notifying' },
 }
 
 function toRequestOptions(args: QueryArguments): object {

@@ -17,7 +17,7 @@ export const thresholdErrors = {
     'no-tca-channel': defineMessage(
       { name: safeTextSchema, known: textListSchema },
       (f) =>
-        `Unknown channel ${f.name}. Nothing was changed. ${f.known.length > 0 ? `Valid channels: ${f.known.join(', ')}` : 'To add one: netq config ts add notifier integration'}`,
+        `Unknown channel ${f.name}. Nothing was changed. ${f.known.length > 0 ? `Valid channels: ${f.known.join(', ')}` : 'To add one: netq add channel'}`,
     ),
   }),
   ...withHttpStatus(404, {

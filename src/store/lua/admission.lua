@@ -141,7 +141,7 @@ local function admit(host, identity, previous, now)
   if reason then
     record_pending(host, identity, now)
     local code = identity.digest == '-' and 'NAMEINUSE ' or 'NOTADMITTED '
-    local hint = '. To accept this agent, run on a telemetry server: netq config ts accept agent ' .. host
+    local hint = '. To accept this agent, run on a telemetry server: netq accept agent ' .. host
     return redis.error_reply(code .. reason .. hint)
   end
   if identity.digest ~= '-' and owner ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end

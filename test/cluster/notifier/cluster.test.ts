@@ -272,7 +272,7 @@ describe('notifier in a cluster', () => {
     expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
       'TEST: test notification for hook, sent by an operator',
     ])
-    expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain('Unknown integration nobody')
+    expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain('Unknown channel nobody')
 
     for (let i = 0; i < 3; i++) {
       first.set(2, 'down')

@@ -52,7 +52,7 @@ const listTokenNames = async (on: string) => {
 }
 
 it('a token created on any server works on all, survives a failover, and can be revoked', async () => {
-  const empty = 'No API tokens are configured. To create one, run: netq config ts add api-token <name>\n'
+  const empty = 'No API tokens are configured. To create one, run: netq add api-token <name>\n'
   expect(await ts('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
   // netqd opens its port once the server has a certificate.
   await until('every server rejects a request without a token', async () => {
@@ -68,7 +68,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   })
   expect(await ts('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
-    err: 'API token dashboard already exists. Nothing was changed. To list the tokens: netq config ts show api-token\n',
+    err: 'API token dashboard already exists. Nothing was changed. To list the tokens: netq show api-token\n',
   })
   // With `json`, each command prints JSON lines that include the exit status.
   const lines = async (...words: string[]) =>
@@ -138,7 +138,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
   expect(await ts(remaining[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
-    err: 'Unknown API token dashboard. Nothing was changed. To list the tokens: netq config ts show api-token\n',
+    err: 'Unknown API token dashboard. Nothing was changed. To list the tokens: netq show api-token\n',
   })
 
   await master.restart()

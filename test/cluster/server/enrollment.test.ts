@@ -75,7 +75,7 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   const { sentence, asks, fingerprint } = second.status()!
   expect({ sentence, asks }).toEqual({
     sentence:
-      'leaf02 belongs to another agent. To accept this agent, run on a telemetry server: netq config ts accept agent leaf02',
+      'leaf02 belongs to another agent. To accept this agent, run on a telemetry server: netq accept agent leaf02',
     asks: true,
   })
   expect(fingerprint).toMatch(/^([0-9A-F]{4}-){3}[0-9A-F]{4}$/)
@@ -83,7 +83,7 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
     const { err } = await cluster.netq('ts02', 'leaf02', 'show', 'agents')
     return new RegExp(
       `^ASKING: another agent \\(self-reported address 127[.0-9]+, fingerprint ${fingerprint}\\) has been claiming the hostname leaf02 for \\d+s; ` +
-        'its data is rejected. If that node was reinstalled: netq config ts accept agent leaf02$',
+        'its data is rejected. If that node was reinstalled: netq accept agent leaf02$',
       'm',
     ).test(err)
   })
@@ -160,11 +160,11 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
     /\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/,
   )
   expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
-    'ASKING: 1 new host is waiting for approval. For details: netq config ts show enrollment',
+    'ASKING: 1 new host is waiting for approval. For details: netq show enrollment',
   )
   expect(await ts('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
     status: 1,
-    out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq config ts show enrollment\n',
+    out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment\n',
   })
   expect(await ts('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')
@@ -186,7 +186,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({ status: 0 })
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({
     status: 1,
-    err: 'Unknown enrollment token rack7. Nothing was changed. To list the tokens: netq config ts show enrollment\n',
+    err: 'Unknown enrollment token rack7. Nothing was changed. To list the tokens: netq show enrollment\n',
   })
   const early = ['accept', 'agent', 'vm4', 'fingerprint', 'ABCD-EF01-2345-6789']
   expect((await ts('ts02', ...early)).out).toContain(

@@ -153,9 +153,7 @@ test('the security report lists each weak setting, and changes no exit status', 
       ),
     ),
   )
-  expect((await ts('show security')).out).toContain(
-    'run SQL.\n  Fix: netq config ts set read-access enrolled\n',
-  )
+  expect((await ts('show security')).out).toContain('run SQL.\n  Fix: netq set read-access enrolled\n')
   await expect.poll(() => ts('check')).toMatchObject({ status: 0 })
 })
 

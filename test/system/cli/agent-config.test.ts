@@ -86,7 +86,7 @@ describe('netq config add server', () => {
   it('stores the enrollment token with mode 0600 until the servers are deleted', async () => {
     expect(await netq('config', 'add', 'server', ...cluster, 'token', 'a b')).toMatchObject({
       status: 1,
-      err: 'netq: invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq config ts add enrollment-token <name>\n',
+      err: 'netq: invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq add enrollment-token <name>\n',
     })
     expect(await netq('config', 'add', 'server', ...cluster, 'token', 'enrol_x')).toMatchObject({ status: 0 })
     expect(readFileSync(paths.agentToken, 'utf8')).toBe('enrol_x\n')
@@ -296,7 +296,7 @@ describe('netq config show server', () => {
     const { out } = await netq('config', 'show', 'server')
     expect(out).toMatch(/^10\.0\.0\.5 +6379 +default +rejected: leaf01 belongs to another agent +\d+s ago$/m)
     expect(out).toMatch(
-      /^Enrollment has been pending approval for 2m:\d+s \(on a telemetry server, run: netq config ts show enrollment; this agent's fingerprint is 3F0A-915C-D277-08EE\)\. Updates are spooled and will be sent after approval$/m,
+      /^Enrollment has been pending approval for 2m:\d+s \(on a telemetry server, run: netq show enrollment; this agent's fingerprint is 3F0A-915C-D277-08EE\)\. Updates are spooled and will be sent after approval$/m,
     )
   })
 

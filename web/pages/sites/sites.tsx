@@ -33,7 +33,7 @@ export function SitesPage() {
       </ul>
       {sites.length === 1 && (
         <p class="muted">
-          No other site is configured. To add one, run: <code>netq config ts add site</code>
+          No other site is configured. To add one, run: <code>netq add site</code>
         </p>
       )}
     </>

@@ -76,7 +76,7 @@ function formatMemoryUsage(usage: StoreMemoryUsage | undefined): string {
       `statistics ${formatBytes(statistics)}, current state ${formatBytes(rows)}, capacity ${formatBytes(capacityBytes)}.`,
     'The oldest statistics are pruned automatically, then the oldest changes. Current state is never pruned.',
     `Hosts with the most data: ${hosts}.`,
-    'To free memory, run netq decommission <hostname> or netq config ts set limit mebibytes <n>, or add RAM.\n',
+    'To free memory, run netq decommission <hostname> or netq set limit mebibytes <n>, or add RAM.\n',
   ].join('\n')
 }
 

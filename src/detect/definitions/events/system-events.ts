@@ -325,7 +325,7 @@ function toPendingAgentsEvent(buildEvent: EventBuilder, kind: 'names' | 'enrolme
   const state = getFieldChange(change, 'state')
   if (!state) return undefined
   const detail = formatFieldForEvent(change.after, 'detail') ?? 'some'
-  const hint = 'for details: netq config ts show enrollment'
+  const hint = 'for details: netq show enrollment'
   if (kind === 'enrolment') {
     if (state.to !== 'asked') return buildEvent('INFO', 'no new host waits any more', true)
     return buildEvent('INFO', `new hosts wait to be let in: ${detail}; ${hint}`)

@@ -67,8 +67,7 @@ export async function readAuditForwarding(deps: LocalStoreDeps): Promise<AuditFo
 }
 
 function formatForwarding(forwarding: AuditForwarding | undefined): string {
-  if (!forwarding)
-    return 'The audit log is not forwarded. To forward it: netq config ts set audit-syslog <ip>\n'
+  if (!forwarding) return 'The audit log is not forwarded. To forward it: netq set audit-syslog <ip>\n'
   const { server, protocol, serverName, behindSeconds, problem } = forwarding
   const sent = protocol === 'udp' ? 'all entries were sent; UDP does not confirm receipt' : 'up to date'
   const progress =

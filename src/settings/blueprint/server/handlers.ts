@@ -45,8 +45,7 @@ const toLinkJson = ([node, port, peer, peerPort, options]: ExpectedCable) => [
 ]
 
 function formatBlueprint(cables: readonly ExpectedCable[]): string {
-  if (cables.length === 0)
-    return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
+  if (cables.length === 0) return 'No blueprint is configured. To add one, run: netq add blueprint <file>\n'
   const heads = ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface']
   if (cables.some(([, , , , options]) => options)) heads.push('PTM Options')
   const rows = cables.map((cable) => heads.map((_, i) => cable[i] ?? ''))

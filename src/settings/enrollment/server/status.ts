@@ -103,7 +103,7 @@ function formatEnrollment({ choice, tokens, pending, expected }: EnrollmentStatu
     ...[`${formatAge(now - lastAttempt)} ago`, address ?? '-', digest ? formatAgentFingerprint(digest) : '-'],
   ])
   const headers = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
-  const command = 'netq config ts accept agent <hostname>'
+  const command = 'netq accept agent <hostname>'
   sections.push(`\n${formatTable(headers, rows)}To approve an agent, run: ${command}\n`)
   if (pending.length >= MAX_PENDING_AGENTS)
     sections.push(

@@ -14,7 +14,7 @@ import { addIntentRoute, deleteIntentRoute, showIntentRoute } from '../routes.ts
 import { formatIntentFile, omitStartTime } from '../schema.ts'
 import { replaceIntent } from '../section.ts'
 
-const NO_INTENT = 'No intent is declared. To declare it, run: netq config ts add intent <file>\n'
+const NO_INTENT = 'No intent is declared. To declare it, run: netq add intent <file>\n'
 
 /** Registers the routes of `netq config ts add|show|del intent`. */
 export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {

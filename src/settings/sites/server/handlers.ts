@@ -94,7 +94,7 @@ async function verifyAccess(
     )
   if (!API_TOKEN_PATTERN.test(token))
     throw createSiteError(
-      'It needs an API token, at the prompt or on standard input. To create one, run at that site: netq config ts add api-token <name> scope show,check,history',
+      'It needs an API token, at the prompt or on standard input. To create one, run at that site: netq add api-token <name> scope show,check,history',
     )
   const { servers, reachable } = await pinServers(
     addresses.map(normalizeServerAddress),
@@ -105,9 +105,7 @@ async function verifyAccess(
   const ownPins = (await pollCluster(deps)).reports.map(({ fingerprint }) => fingerprint)
   for (const { address, fingerprint } of servers) {
     if (ownPins.includes(fingerprint))
-      throw createSiteError(
-        `${address} belongs to this cluster. To name it, run: netq config ts add site <name> local`,
-      )
+      throw createSiteError(`${address} belongs to this cluster. To name it, run: netq add site <name> local`)
     const owner = others.find(({ access }) => access?.servers.some((one) => one.fingerprint === fingerprint))
     if (owner) throw createSiteError(`${address} belongs to site ${owner.name}`)
   }

@@ -211,7 +211,7 @@ describe('a rule', () => {
     await store.setIntegrations()
     expect(await poll()).toBe('cpu firing')
     expect([...open.values()][0]).not.toHaveProperty('channels')
-    expect(warnings.at(-1)).toBe('threshold rule cpu: no integration named noc, pager; using the filters')
+    expect(warnings.at(-1)).toBe('threshold rule cpu: no channel named noc, pager; using the filters')
   })
 })
 

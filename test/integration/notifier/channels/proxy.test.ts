@@ -97,7 +97,7 @@ describe('a receiver behind a proxy', () => {
     const { accepted, problem } = await slack.send(notifications(1), neverAborted)
     expect({ accepted, problem }).toEqual({
       accepted: 0,
-      problem: `cannot connect to hooks.slack.example through proxy ${new URL(proxy.address).host} (DEPTH_ZERO_SELF_SIGNED_CERT): the certificate is not signed by a trusted CA; install the CA on all servers, or set the integration's \`ca\``,
+      problem: `cannot connect to hooks.slack.example through proxy ${new URL(proxy.address).host} (DEPTH_ZERO_SELF_SIGNED_CERT): the certificate is not signed by a trusted CA; install the CA on all servers, or set the channel's \`ca\``,
     })
     installSystemCas(hooks.certificate)
     expect(await slack.send(notifications(2), neverAborted)).toEqual({ accepted: 2 })

@@ -170,7 +170,7 @@ it.each([
   ['channels: [{name: m, type: email, server: a b, from: a@b.c, to: [a@b.c]}]', 'channels m: no mail'],
   ['channels: [null]', 'channels: '],
   ['filters: [{name: a}, {name: a}]', 'used twice'],
-  ['filters: [{name: a, output: nobody}]', 'unknown integration nobody'],
+  ['filters: [{name: a, output: nobody}]', 'unknown channel nobody'],
   ['thresholds: {a: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 101}}', 'must be below'],
   ['labels: {a: {role: }}', 'a label needs one value'],
   ['labels: {a: {role: ""}}', 'a label needs one value'],

@@ -81,7 +81,7 @@ describe('-h and --help after a partial command', () => {
 
   it('list the keys, event types and limits of the notifier', async () => {
     const { out } = await netq('config ts add notifier filter --help')
-    expect(out).toContain('<key>          hostname, type, severity, ifname, message\n')
+    expect(out).toContain('<key>      hostname, type, severity, ifname, message\n')
     expect(out).toContain('types are Link, BgpSession, Port, Services')
     expect((await netq('config ts add notifier silence -h')).out).toContain('for up to one year')
   })

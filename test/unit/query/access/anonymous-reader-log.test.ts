@@ -69,7 +69,7 @@ it('the plan of harden sums up the servers, and names each one that cannot tell'
   ]
   expect(parts.flatMap(({ found, unknown }) => [...found, ...unknown]).map(progressSteps.format)).toEqual([
     'Locked out: 10.0.0.99 is not recognized as an enrolled node, and sent 4 queries without a token, the last at 2026-01-01T11:59:59Z.',
-    'To keep such a client working, enroll it, or give it a token: netq config ts add api-token <name>',
+    'To keep such a client working, enroll it, or give it a token: netq add api-token <name>',
     'Unknown: 10.0.0.6 knows its readers only since 2026-01-01T11:59:00Z, when its netqd started.',
     'Unknown: 10.0.0.7 cannot list its anonymous readers: it runs an older release.',
     'Locked out: the agent of leaf01 cannot use TLS, and will stop reporting until upgraded.',

@@ -233,7 +233,7 @@ describe('an empty list', () => {
 it('names the opt-in only while alerts are open and not sent', async () => {
   const listWarnings = async (alerts: readonly Alert[]) =>
     formatWarnings((await run('show alerts all', createStore(alerts, undefined, false))).warnings)
-  expect(await listWarnings(ALERTS)).toMatch(/^[^\n]*netq config ts add notifier alerts$/)
+  expect(await listWarnings(ALERTS)).toMatch(/^[^\n]*netq add notifier alerts$/)
   expect(await listWarnings(ALERTS.slice(0, 1))).toBe('')
 })
 

@@ -355,7 +355,7 @@ describe('errors are problem documents', () => {
     const none = await get('agents', '')
     expect(none.status).toBe(401)
     expect(none.headers['www-authenticate']).toBe('Bearer realm="netq"')
-    const detail = 'An API token is required. To create one, run: netq config ts add api-token <name>'
+    const detail = 'An API token is required. To create one, run: netq add api-token <name>'
     expectProblem(none, { code: 'no-token', detail })
     for (const token of [`${VALID_TOKEN.slice(0, -1)}b`, 'x', 'a'.repeat(8000)]) {
       const wrong = await get('agents', token)

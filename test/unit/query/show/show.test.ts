@@ -413,8 +413,8 @@ describe('the show agents command', () => {
     ]
     const { agents, notes: warnings } = await json(pendingReader, { question: 'agents' })
     expect(warnings.map((warning: { sentence: string }) => warning.sentence)).toEqual([
-      'ASKING: another agent (self-reported address 10.0.1.1, fingerprint 3F0A-915C-D277-08EE) has been claiming the hostname leaf01 for 3m:0s; its data is rejected. If that node was reinstalled: netq config ts accept agent leaf01',
-      'ASKING: 2 new hosts are waiting for approval. For details: netq config ts show enrollment',
+      'ASKING: another agent (self-reported address 10.0.1.1, fingerprint 3F0A-915C-D277-08EE) has been claiming the hostname leaf01 for 3m:0s; its data is rejected. If that node was reinstalled: netq accept agent leaf01',
+      'ASKING: 2 new hosts are waiting for approval. For details: netq show enrollment',
     ])
     expect(agents).toMatchObject([
       { hostname: 'constructor', asking: null },

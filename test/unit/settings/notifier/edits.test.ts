@@ -35,7 +35,7 @@ describe('integrations', () => {
       { name: 'ops', type: 'slack', webhook: 'https://c/d', severity: 'ERROR' },
     ])
     expect(() => applyNotifierEdit(sections, { ...slack, type: 'webhook' }, NOW)).toThrow(
-      'An integration named ops already exists with type slack. Nothing was changed. Choose another name',
+      'A channel named ops already exists with type slack. Nothing was changed. Choose another name',
     )
   })
 
@@ -67,7 +67,7 @@ describe('an integration used by filters', () => {
     const entry = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd' }))
     const before = structuredClone(entry)
     expect(() => applyNotifierEdit(entry, del, NOW)).toThrow(
-      'ops is still used by filter f1. Nothing was changed. Change or delete it first, for example: netq config ts del notifier filter f1',
+      'ops is still used by filter f1. Nothing was changed. Change or delete it first, for example: netq del filter f1',
     )
     expect(entry).toEqual(before)
     const two = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd,ops' }))

@@ -268,14 +268,14 @@ describe('pending agent events', () => {
       quiet,
       asked,
       'WARNING CLUSTER: other agents ask for the names of hosts that are known: leaf01, leaf02; their data ' +
-        'is rejected; for details: netq config ts show enrollment',
+        'is rejected; for details: netq show enrollment',
     ],
     ['names', asked, quiet, 'INFO CLUSTER: no agent asks for the name of another any more (over)'],
     [
       'enrolment',
       quiet,
       asked,
-      'INFO CLUSTER: new hosts wait to be let in: leaf01, leaf02; for details: netq config ts show enrollment',
+      'INFO CLUSTER: new hosts wait to be let in: leaf01, leaf02; for details: netq show enrollment',
     ],
     ['enrolment', asked, quiet, 'INFO CLUSTER: no new host waits any more (over)'],
     ['enrolment', undefined, quiet, undefined],
