@@ -272,6 +272,8 @@ export function renderCliPage(): string {
       'Adjacent optional parts can come in any order.',
       'A keyword can be abbreviated to any unique prefix. Spell keywords out in scripts.',
       "A leading hostname or pattern limits a query to those hosts: `netq 'leaf*' show bgp`.",
+      '`netq show bgp leaf01` lists the sessions of other hosts to leaf01, and `netq leaf01 show bgp` its own.',
+      "Common commands of other tools, such as `show logging` or `ping`, print netq's equivalent and exit with 3.",
       'Patterns use the shell wildcards `*`, `?` and `[1-4]`, and must be quoted.',
       '`json` prints JSON, for errors too. Scripts should use it: see [stability](stability.md).',
       `The values that many commands share are described under ${linkToHeading('Values')}.`,

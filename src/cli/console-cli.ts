@@ -17,6 +17,7 @@ import type { CliTargets } from './core/target-servers.ts'
 import { completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { findCommand } from './parse/match.ts'
+import { hintAtMisplacedHost } from './parse/misplaced-host.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
 /** Identifies a console user: the server's root directory, the session token and the browser's address. */
@@ -55,7 +56,10 @@ export async function runEmbeddedCli(
     if ('queryName' in command && command.queryName === builtinQueries.audit.name && !caller.administers)
       throw new UserError('Only administrators may read the audit log.')
     const context = { io, targets, commands, session: caller.session, clientAddress: caller.address }
-    return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
+    if ('run' in command) return await command.run(args, context)
+    const status = await runRemoteCommand(command, args, context)
+    await hintAtMisplacedHost({ words: rest, command, args, status }, context)
+    return status
   } catch (error) {
     return printThrownError(io, parsedArgs, error)
   }

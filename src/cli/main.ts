@@ -12,6 +12,7 @@ import { getTargetByName, readCliTargets } from './core/target-servers.ts'
 import { formatZoneWarning } from './core/time-arguments.ts'
 import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
+import { hintAtMisplacedHost } from './parse/misplaced-host.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
 /** Built once, so that a process that runs many command lines keeps their compiled grammars. */
@@ -50,11 +51,10 @@ export async function runCommandLine(
       const context: CommandContext = { io: output, targets, commands, ...(on && { on }) }
       if ('run' in command) return await command.run(args, context)
       const remote = await import('./core/remote-command.ts')
-      return await remote.runRemoteCommand(
-        command,
-        { ...args, ...(await command.readInput?.(args, io)) },
-        context,
-      )
+      const input = await command.readInput?.(args, io)
+      const status = await remote.runRemoteCommand(command, { ...args, ...input }, context)
+      await hintAtMisplacedHost({ words: rest, command, args, status }, context)
+      return status
     }
     if (seconds === undefined)
       return await (isReadOnly(command) ? runWithPager(runOnce, io, env) : runOnce(io))

@@ -183,7 +183,8 @@ async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readon
     const text = await readBodyText(response.body, Number.POSITIVE_INFINITY)
     if (response.status !== 200) return []
     const value = JSON.parse(text!) as readonly string[] | CompletionNames
-    return (fromNetqd ? (value as readonly string[]) : (value as CompletionNames)[lookup.list]) ?? []
+    const names = fromNetqd ? value : (value as CompletionNames)[lookup.list]
+    return Array.isArray(names) ? names : []
   } catch {
     return []
   }

@@ -23,13 +23,14 @@ import {
 } from './aliases.ts'
 import { addsChannel, listObjectReadings, renamePlaceholders, toTypedForm } from './object-forms.ts'
 import { adviseOnOtherTool } from './other-tools.ts'
+import { findRepairs } from './repairs.ts'
 import {
   hasSiteToken,
   mayContainChannelSecret,
   mayContainCredential,
   mayContainSecret,
 } from './secret-words.ts'
-import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
+import { measureCommandEditDistance, selectByWord, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
 type Commands = readonly CliCommand[]
@@ -52,6 +53,10 @@ export function formatUsageProblem(found: CommandMatch): string {
   return `netq: ${found.problem}\n${usage}To list all commands, run: netq help list\n`
 }
 
+/** Returns the error as one line, which includes the commands if it announces them. */
+export const toSentence = ({ problem, usage }: UsageProblem): string =>
+  problem.endsWith(':') ? `${problem} ${usage.join('; ')}` : problem
+
 const MAX_USAGE_LINES = 6
 
 /** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
@@ -66,7 +71,7 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
     matchLateKeywordAsName(commands, words) ??
     matchObjectForm(commands, words) ??
     found ??
-    adviseOnOtherTool(words) ??
+    diagnoseHabit(commands, words) ??
     diagnoseReading(commands, words)
   return 'problem' in fallback && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : fallback
 }
@@ -84,6 +89,29 @@ export function selectReading(commands: Commands, words: Words): Words {
   const isCommandPrefix = createCommandPrefixTest(commands)
   if (isCommandPrefix(words.slice(0, 2)) || isCommandPrefix(words.slice(1, 3))) return words
   return listObjectReadings(words, isCommandPrefix)[0] ?? words
+}
+
+/** Recognizes the vocabulary and the word order of other tools. The suggestions are never run. */
+function diagnoseHabit(commands: Commands, words: Words): UsageProblem | undefined {
+  const unknown = `unknown command ${quoteWordsForError(words)}.`
+  const advice = adviseOnOtherTool(words, createCommandPrefixTest(commands))
+  if (advice) {
+    const problem = `${unknown} ${advice.purpose}, run:`
+    return { problem, usage: advice.commands, ...(words.length === 1 && { host: words[0]! }) }
+  }
+  // A single word gets suggestions from all commands.
+  if (words.length < 2 || isMistypedKeyword(commands, words)) return undefined
+  const repairs = findRepairs(words, (line, isLenient) => {
+    let found = matchCommand(commands, line)
+    if (isLenient) found ??= matchVendorReading(commands, line) ?? matchObjectForm(commands, line)
+    return found && 'command' in found ? found : undefined
+  })
+  if (repairs.length === 0) return undefined
+  const reason = repairs[0]!.movesHost ? ' The hostname goes first.' : ''
+  return {
+    problem: `${unknown}${reason}${formatSuggestion(...repairs.map(({ line }) => line))}`,
+    usage: [...new Set(repairs.flatMap(({ command }) => formatUsageLines(command)))],
+  }
 }
 
 function diagnoseReading(commands: Commands, words: Words): UsageProblem {
@@ -350,13 +378,38 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   const closeMatches = ranked.filter(({ rank }) => rank <= ranked[0]!.rank + 0.5)
   const consumed = Math.max(...closeMatches.map(({ match }) => match.consumed))
   const closest = closeMatches.map(({ match }) => match).filter((match) => match.consumed === consumed)
-  const usage = closeMatches.flatMap(({ command }) => formatUsageLines(command))
-  const shown = usage.slice(0, MAX_USAGE_LINES)
-  if (usage.length > MAX_USAGE_LINES) {
-    const more = ['netq', ...words.slice(0, consumed), '--help'].join(' ')
-    shown.push(`... and ${usage.length - MAX_USAGE_LINES} more: ${toPrintable(more)}`)
+  const candidates = closeMatches.map(({ command }) => command)
+  return {
+    problem: describeMismatch(commands, words, closest),
+    usage: listRelatedUsage(candidates, words.slice(0, consumed), words[consumed], isCommandPrefix),
   }
-  return { problem: describeMismatch(commands, words, closest), usage: shown }
+}
+
+/** More commands than this share only a verb or a hostname, so the first few are a random choice. */
+const MAX_RELATED_COMMANDS = 15
+
+/**
+ * @param valid the words that the candidates accept
+ * @param unexpected the word after those, if there is one
+ */
+function listRelatedUsage(
+  candidates: Commands,
+  valid: Words,
+  unexpected: string | undefined,
+  isCommandPrefix: CommandPrefixTest,
+): string[] {
+  const help = toPrintable(['netq', ...valid, '--help'].join(' '))
+  const limit = valid.length < 2 ? MAX_USAGE_LINES : MAX_RELATED_COMMANDS
+  const isVague = unexpected !== undefined && candidates.length > limit
+  const usage = (isVague ? selectByWord(candidates, unexpected) : candidates).flatMap(formatUsageLines)
+  const shown = usage.slice(0, MAX_USAGE_LINES)
+  if (isVague)
+    return valid.some((word) => isCommandPrefix([word]))
+      ? [...shown, `For what can follow, run: ${help}`]
+      : shown
+  return usage.length > shown.length
+    ? [...shown, `... and ${usage.length - shown.length} more: ${help}`]
+    : shown
 }
 
 /** Suggests commands from which the user omitted a keyword, with or without a leading hostname. */

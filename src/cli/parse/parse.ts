@@ -5,7 +5,7 @@ import type { CliCommand } from '../core/command.ts'
 import { type CommandIo, printCommandError } from '../core/io.ts'
 import type { CliTargets } from '../core/target-servers.ts'
 import { isReportingHost } from './completion.ts'
-import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
+import { type CommandMatch, findCommand, formatUsageProblem, toSentence } from './match.ts'
 
 /** Options that may appear anywhere on the command line; no other word starts with a dash. */
 interface GlobalOptions {
@@ -76,7 +76,7 @@ export async function parseCommandOrReport(
   const isKnownHost = host !== undefined && (await isReportingHost(host, getTargets().servers[0]!))
   const sentence = isKnownHost
     ? `${host} is a hostname and must be followed by a command, for example: netq ${host} show interfaces`
-    : problem.problem
+    : toSentence(problem)
   const outputFlags = detectJsonFlag(words)
   const failure = { code: 'not-understood', facts: {}, sentence }
   if (isKnownHost || outputFlags.json)

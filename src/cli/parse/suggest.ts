@@ -70,3 +70,16 @@ export function suggestOmittedWords(commands: readonly CliCommand[], words: read
   }
   return [...found].sort(([, a], [, b]) => a - b).map(([prefix]) => prefix)
 }
+
+const MIN_SEARCHED_CHARS = 4
+
+/** Selects the commands that have a keyword like the word, or else those whose summaries mention it. */
+export function selectByWord(commands: readonly CliCommand[], word: string): CliCommand[] {
+  const listKeywords = (command: CliCommand) =>
+    getCommandGrammar(command).prefixes.map((prefix) => prefix.split(' ').at(-1)!)
+  const keyword = suggestWord(word, commands.flatMap(listKeywords))
+  const named = commands.filter((command) => keyword !== undefined && listKeywords(command).includes(keyword))
+  if (named.length > 0 || word.length < MIN_SEARCHED_CHARS) return named
+  const isMentioned = (text: string) => text.startsWith(word.toLowerCase())
+  return commands.filter(({ summary }) => summary.toLowerCase().split(' ').some(isMentioned))
+}

@@ -1,4 +1,4 @@
-import { isViewWord } from '../../base/grammar/view-words.ts'
+import { isViewWord, POSITIONAL_NAMES } from '../../base/grammar/view-words.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
@@ -10,12 +10,6 @@ interface Target {
   readonly table: Table
   readonly spec: TableQuerySpec
 }
-
-/** Arguments that follow the command without a keyword, and so take any word for a name. */
-const POSITIONAL_NAMES = [
-  ...['remote-interface', 'remote-physical-interface', 'physical-port'],
-  ...['bgp-session', 'bfd-peer', 'probe-target', 'name'],
-]
 
 const BGP_STATES: Readonly<Record<string, string>> = {
   up: 'established',

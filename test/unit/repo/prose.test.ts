@@ -27,7 +27,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example|status) /'] },
   'src/cli/parse/match.ts': {
     why: 'command syntax',
-    literals: ['add credential ', '/(?<=`)config ts [^`]*/g'],
+    literals: ['add credential ', '/(?<=`|netq )config ts [^`]*/g'],
   },
   'src/cli/core/command.ts': { why: 'command syntax', literals: ['/(?<=^netq ).*/'] },
   'src/cli/parse/object-forms.ts': { why: 'command syntax', literals: ['*'] },
@@ -52,6 +52,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/settings/devices/cli/device-list.ts': { why: "column heads of an operator's file", literals: ['*'] },
   'src/settings/devices/cli/inventory-devices.ts': { why: 'YAML', literals: ['/^(|~|null)$/'] },
   'src/settings/devices/cli/inventory-yaml.ts': { why: 'YAML', literals: ['/^(|~|null)$/i'] },
+  'src/cli/parse/repairs.ts': { why: "other CLIs' keywords", literals: ['*'] },
   'src/cli/parse/vendor-spellings.ts': { why: "other CLIs' command syntax", literals: ['*'] },
   'src/base/grammar/view-words.ts': { why: "other CLIs' keywords", literals: ['*'] },
   'src/query/show/view-arguments.ts': { why: "other CLIs' keywords", literals: ['*'] },

@@ -9,7 +9,7 @@ function findLongForms(text: string): string[] {
   return found.map(([command]) => command).filter((command) => toObjectForm(command) !== command)
 }
 
-/** The integration key is PagerDuty's term. `notifier` is right for the daemon, but not for one of several. */
+/** The integration key is PagerDuty's term. `notifier` is right for the daemon, but not for a channel. */
 const RETIRED_WORD =
   /(?<=[a-z,.:] )[iI]ntegrations?(?![\w-]| key)|<integration>|\b(?:slack|pagerduty|webhook|email) notifiers?\b|\bnetq (?:add|del) notifier (?:slack|pagerduty|webhook|email|alertmanager|filter)|\bnetq show notifier/gi
 

@@ -13,6 +13,7 @@ import {
   WARNING_HEADER,
 } from '../../../../src/base/protocol/local-api.ts'
 import { formatTable } from '../../../../src/base/text/format/table.ts'
+import { COMPLETION_QUERY } from '../../../../src/query/definitions/specs.ts'
 import { FakeDaemon, type RecordedRequest } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'
@@ -69,6 +70,23 @@ describe('on a server', () => {
     expect(server.requests).toEqual([
       { path: '/v1/show', body: { question: 'agents', hostname: 'leaf*', args: { count: true } } },
     ])
+  })
+
+  it.each([
+    ['show bgp leaf01 vrf red', 'netq leaf01 show bgp vrf red'],
+    ['show lldp neighbors leaf01', 'netq leaf01 show lldp neighbors'],
+    ['show bgp swp1', undefined],
+    ['show bgp leaf01 json', undefined],
+    ['spine01 show bgp leaf01', undefined],
+  ])('`%s` keeps its output, and hints at: %s', async (line, hint) => {
+    await startDaemon(netqd(), ({ body }, response) =>
+      response.end(body.question === COMPLETION_QUERY ? '["leaf01"]' : 'records\n'),
+    )
+    expect(await checkout.run(line.split(' '))).toEqual({
+      status: 0,
+      out: 'records\n',
+      err: hint ? `For what leaf01 itself reports, put the hostname first: ${hint}\n` : '',
+    })
   })
 
   it('ends a JSON response with a newline', async () => {

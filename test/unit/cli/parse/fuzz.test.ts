@@ -37,7 +37,7 @@ test('any input either parses or yields a one-line error that quotes it, unless 
     findCommandContinuations(commands, words)
     const found = findCommand(commands, words)
     if (!('problem' in found)) return
-    expect(found.problem).toMatch(/^\P{Cc}+[.?]$/u)
+    expect(found.problem).toMatch(found.usage.length > 0 ? /^\P{Cc}+([.?]|, run:)$/u : /^\P{Cc}+[.?]$/u)
     const named = [words, ...words.map((word) => [word])].map(quoteWordsForError)
     expect(
       named.some((text) => found.problem.includes(text)),

@@ -116,7 +116,7 @@ describe('usage errors', () => {
     ['show macs 00:02:00:00:11', '`00:02:00:00:11` is not a MAC address such as 00:02:00:00:00:11.'],
     ['show agents --json', 'unexpected `--json` after `show agents`. Did you mean `json`?'],
     ['show agents --wtch', 'unexpected `--wtch` after `show agents`. Did you mean `--watch`?'],
-    ['version', 'unknown command `version`. Did you mean `--version`?'],
+    ['vesion', 'unknown command `vesion`. Did you mean `--version`?'],
     ['shwo agents', 'unknown command `shwo agents`. Did you mean `show`?'],
     ['leaf01 config ts check', '`config ts check` does not take a hostname. Omit `leaf01`.'],
     ['config add server 10.0.0.5 port 80', '`80` is not a number from 1025 to 65535.'],
