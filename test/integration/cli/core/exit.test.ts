@@ -148,10 +148,10 @@ describe('all commands follow the same exit status rules', () => {
   })
 
   it.each([
-    ['config ts set limit rows 5', 'config ts show limits'],
-    ['config ts add api-token dash', 'config ts show api-token'],
-    ['config ts del suppression s1', 'config ts show suppression'],
-    ['config ts restart notifier', 'config ts show notifier'],
+    ['config ts set limit rows 5', 'show limits'],
+    ['config ts add api-token dash', 'show api-token'],
+    ['config ts del suppression s1', 'show suppression'],
+    ['config ts restart notifier', 'show channels'],
     ['ack alert 7 comment mine', 'show alerts'],
     ['decommission leaf01 yes', 'show agents'],
     ['config ts step-down', 'config ts show server'],
