@@ -18,7 +18,7 @@ import { parseAroundTime } from '../core/time-range.ts'
 import { requiresHistory, usesLiveModel } from '../definitions/specs.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import { QueryExecutor, type TimestampedQuery } from './executor.ts'
-import { noteNodeCount, scheduleMemoryControl } from './memory.ts'
+import { isNetworkLarge, noteNodeCount, scheduleMemoryControl } from './memory.ts'
 import { queryHandlers } from './registry.ts'
 import { getModelHeapMib, type IndexSelector, QueryWorker } from './worker-client.ts'
 import { WorkerPool } from './worker-pool.ts'
@@ -104,6 +104,7 @@ export class QueryDispatcher {
   maintainIndex(): Promise<number> {
     return this.executor.read(async (handle) => {
       noteNodeCount(await handle.redis.scard(handle.keys.hosts))
+      if (isNetworkLarge()) this.pool.keepReady()
       return this.keyIndex.maintain(handle)
     })
   }

@@ -55,12 +55,17 @@ let compactedBytes = 0
 let control: (() => void) | undefined
 let controlTimer: NodeJS.Timeout | undefined
 
+export const isNetworkLarge = (): boolean => nodeCount > MAX_SMALL_NODES
+
 export const isProcessSmall = (): boolean =>
-  nodeCount <= MAX_SMALL_NODES && process.memoryUsage.rss() < LARGE_PROCESS_BYTES
+  !isNetworkLarge() && process.memoryUsage.rss() < LARGE_PROCESS_BYTES
 
 export function noteNodeCount(count: number): void {
+  const wasLarge = isNetworkLarge()
   nodeCount = count
-  scheduleMemoryControl()
+  // A thread that starts meanwhile would have the slow settings of a small process.
+  if (isNetworkLarge() && !wasLarge) control?.()
+  else scheduleMemoryControl()
 }
 
 /** Call it in the main thread whenever it or a worker has done some work. */

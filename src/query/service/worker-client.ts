@@ -79,6 +79,15 @@ export class QueryWorker {
     return (await this.run<WorkerScrapeResult>({ scrape: request })).metrics
   }
 
+  get isStarted(): boolean {
+    return this.thread !== undefined
+  }
+
+  /** Starts the thread ahead of its first task. It stays until it has had one. */
+  start(): void {
+    this.thread ??= this.startThread()
+  }
+
   close(): void {
     void this.thread?.close()
   }

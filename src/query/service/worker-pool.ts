@@ -4,7 +4,10 @@ import type { QueryWorker } from './worker-client.ts'
 /** A large process affords another thread as soon as that would be faster. */
 const MAX_SHARING_WAIT_MS = { small: 3000, large: 300 }
 
-type PoolWorker = Pick<QueryWorker, 'close' | 'isHeavy'>
+/** The overview of the console asks for the topology and the history at once. */
+const READY_THREADS = 2
+
+type PoolWorker = Pick<QueryWorker, 'close' | 'isHeavy' | 'isStarted' | 'start'>
 
 /**
  * Lets several kinds of task take turns in one thread, because each thread costs tens of megabytes. A task
@@ -14,16 +17,23 @@ type PoolWorker = Pick<QueryWorker, 'close' | 'isHeavy'>
 export class WorkerPool<W extends PoolWorker> {
   private readonly createWorker: () => W
   /** In the order of their creation, each with the kind of its last task. */
-  private readonly workers = new Map<W, string>()
+  private readonly workers = new Map<W, string | undefined>()
   private readonly running = new Map<W, Promise<unknown>>()
 
   constructor(createWorker: () => W) {
     this.createWorker = createWorker
   }
 
+  /** Starts threads before they are needed, which saves their first tasks 0.3 s. For a large network. */
+  keepReady(): void {
+    while (this.workers.size < READY_THREADS) this.workers.set(this.createWorker(), undefined)
+    for (const worker of this.workers.keys().take(READY_THREADS)) worker.start()
+  }
+
   /** The caller runs one task of a kind at a time, which bounds the number of threads. */
   async run<T>(kind: string, task: (worker: W) => Promise<T>): Promise<T> {
-    let isPatient = true
+    const isReady = (worker: W) => worker.isStarted && !this.running.has(worker)
+    let isPatient = isProcessSmall() || !this.listUsable(kind).some(isReady)
     const { promise: timeout, resolve } = Promise.withResolvers<void>()
     const timer = setTimeout(
       () => {

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { noteNodeCount } from '../../../../src/query/service/memory.ts'
 import { WorkerPool } from '../../../../src/query/service/worker-pool.ts'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -34,4 +35,28 @@ test('a thread with much data serves only the kind of task that loaded it', asyn
   const run = createPool()
   await run(['topology', 50, true])
   expect(await run(['past', 50], ['topology', 50], ['scrape', 50])).toEqual([2, 1, 2])
+})
+
+test('in a large network, two tasks find their threads started, and neither waits for the other', async () => {
+  noteNodeCount(1000)
+  onTestFinished(() => noteNodeCount(0))
+  const workers = []
+  const pool = new WorkerPool(() => {
+    const worker = {
+      isHeavy: false,
+      isStarted: false,
+      start: () => Object.assign(worker, { isStarted: true }),
+    }
+    workers.push(worker)
+    return worker
+  })
+  pool.keepReady()
+  workers[1].isStarted = false
+  pool.keepReady()
+  expect(workers.map(({ isStarted }) => isStarted)).toEqual([true, true])
+
+  const busy = []
+  for (const kind of ['topology', 'past']) pool.run(kind, (worker) => new Promise(() => busy.push(worker)))
+  await vi.advanceTimersByTimeAsync(0)
+  expect(busy.map((worker) => workers.indexOf(worker))).toEqual([0, 1])
 })
