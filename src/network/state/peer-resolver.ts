@@ -12,6 +12,7 @@ import { createRowIndex } from './row-index.ts'
 /** The part of a snapshot that identifies neighbors. */
 interface RowReader {
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined
+  identifyRows(table: Table, hostname: string): readonly unknown[] | undefined
   allRows(table: Table): readonly StoredRow[]
   findLink(hostname: string, name?: FieldValue): Row | undefined
   isPolled(hostname: string): boolean
@@ -79,7 +80,8 @@ export class PeerResolver {
   /** @param localHost the host that reports the row; with it, the peer's own LLDP table can name the port */
   resolvePort(neighbor: Row, localHost?: string): AgentPort | undefined {
     const hostname = this.resolveHost(neighbor)
-    if (hostname === undefined) return undefined
+    // The first map of a large network is drawn before any interface is read.
+    if (hostname === undefined || !this.snapshot.identifyRows(linkTable, hostname)?.length) return undefined
     const port =
       this.findAdvertisedPort(hostname, neighbor) ??
       (localHost === undefined

@@ -89,7 +89,13 @@ async function selectUnmonitored(
   for await (const { rows } of store.scan([linkTable.name], hostnames, { ignoresKeys: true }))
     for (const stored of rows) links.push({ ...stored, row: { macAddress: stored.row.macAddress ?? '' } })
   const peers = new PeerResolver(
-    { allRows: () => links, rows: () => undefined, findLink: () => undefined, isPolled: () => false },
+    {
+      allRows: () => links,
+      rows: () => undefined,
+      identifyRows: () => undefined,
+      findLink: () => undefined,
+      isPolled: () => false,
+    },
     hosts,
   )
   return unnamed.filter(({ row }) => peers.resolveHost(row) === undefined)

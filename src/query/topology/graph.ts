@@ -66,12 +66,12 @@ const MAX_NEIGHBORS = 512
 const MAX_LISTED_SESSIONS = 4
 
 export const joinKey = (...words: readonly string[]) => words.join('\t')
-const endKey = ({ hostname, port }: CableEnd) => joinKey(hostname, port)
+const endKey = ({ hostname, port }: CableEnd) => `${hostname}\t${port}`
 export const toHostPairKey = (first: string, second: string) =>
-  first < second ? joinKey(first, second) : joinKey(second, first)
+  first < second ? `${first}\t${second}` : `${second}\t${first}`
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
-const toCableKey = (ends: TopologyCable['ends']) => joinKey(...ends.map(endKey).sort())
+const toCableKey = (ends: TopologyCable['ends']) => toHostPairKey(endKey(ends[0]), endKey(ends[1]))
 
 /** Gives each node and each cable its state. */
 export function buildTopologyGraph(rows: TopologyRows): TopologyGraph {
@@ -149,6 +149,7 @@ function applyFailedSessions(
   bgp: readonly FlatRow[],
   resolveHost: (name: unknown) => string,
 ) {
+  if (bgp.length === 0) return { cables, unattachedFailures: new Map<string, string[]>() }
   const ports = new Set(cables.flatMap(({ ends }) => ends.map(endKey)))
   const pairs = new Set(cables.map(cablePairKey))
   const failed = bgp

@@ -29,6 +29,9 @@ const ZONE_ABBREVIATIONS =
   '(?:[cewm]es?t|[ecmpanh][sd]t|a[cew][sd]t|ak[sd]t|nz[sd]t|[bijkgs]st|idt|ms[kd]|sast|[cew]at|wib|' +
   '(?:hk|sg|ic|pk|ph|my|np|br|ar|cl|co|tr)t)'
 
+/** Every layout has one of these. Compiling the layouts takes 30 ms, which `between 1d and now` need not pay. */
+const DATE_OR_CLOCK = new RegExp(`\\d[-/.:]\\d|\\d ?[ap]m|${MONTHS.join('|')}`)
+
 /** Built on first use, because every CLI command loads this module. */
 let layouts: readonly RegExp[] | undefined
 
@@ -68,6 +71,7 @@ export function readTimestamp(text: string, now: number): TimeReading | undefine
     BASIC_FORMAT,
     (_, y, m, d, h, min, s = '00') => `${y}-${m}-${d}t${h}:${min}:${s}`,
   )
+  if (!DATE_OR_CLOCK.test(extended)) return undefined
   layouts ??= buildLayouts()
   const fields: Fields | undefined = layouts.map((layout) => layout.exec(extended)).find(Boolean)?.groups
   if (!fields || (fields.year && fields.lateYear)) return undefined
