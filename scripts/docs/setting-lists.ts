@@ -49,6 +49,9 @@ const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
     },
   ],
   'sections.ts': [{ name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm }],
+  'section-forms.ts': [
+    { name: 'settingForms', file: 'section-form.ts', pattern: /^export const (\w+Form)\b/gm },
+  ],
   'commands.ts': [
     { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],

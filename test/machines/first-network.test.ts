@@ -120,7 +120,7 @@ function defineTests() {
       url: consoleReceiver.url,
       secret: SECRET,
     })
-    await page.getByText('Applied 1 change.').waitFor()
+    await page.getByText('Added channel console.').waitFor()
   })
 
   it('netq setup asks its questions on a terminal, and prints the line unbroken', async () => {

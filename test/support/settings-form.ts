@@ -1,17 +1,20 @@
 export const click = (page, name) => page.getByRole('button', { name, exact: true }).click()
 
 /** Fills and saves a form under Settings in the console. */
-export async function submitSetting(page, tab, button, fields) {
+export async function submitSetting(page, section, button, fields) {
   await page
-    .getByRole('navigation', { name: 'Settings' })
-    .getByRole('link', { name: tab, exact: true })
+    .getByRole('navigation', { name: 'Settings groups' })
+    .getByRole('link', { name: section, exact: true })
     .click()
   await click(page, button)
   for (const [key, value] of Object.entries(fields)) {
     const field = page.locator(`[id="field-${key}"]`)
-    await ((await field.evaluate(({ tagName }) => tagName)) === 'SELECT'
-      ? field.selectOption(value)
-      : field.fill(value))
+    const type = await field.evaluate((element) => element.type)
+    if (!(await field.isVisible())) await page.getByText('More options').click()
+    if (type === 'select-one') await field.selectOption(value)
+    else if (type === 'checkbox') await field.setChecked(value)
+    else if (type === 'fieldset') await field.locator(`[value="${value}"]`).check()
+    else await field.fill(value)
   }
   await click(page, 'Save')
 }

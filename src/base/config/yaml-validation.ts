@@ -43,6 +43,8 @@ export interface ConfigIssue {
   readonly path: string
   /** Absent if the issue concerns the whole file. */
   readonly line?: number
+  /** The field of a form that has the mistake, such as `rule.hostname`. */
+  readonly field?: string
   readonly message: string
 }
 

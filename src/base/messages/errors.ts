@@ -5,6 +5,7 @@ import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, withHttp
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 import {
+  fieldMistakesSchema,
   nameListSchema,
   numberFactSchema,
   optionalField,
@@ -70,7 +71,7 @@ const badRequest = {
     'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
   'token-missing': fixedMessage('No name was given. Nothing was changed.'),
-  mistakes: defineMessage({ mistakes: textListSchema }, (f) => {
+  mistakes: defineMessage({ mistakes: textListSchema, fields: optionalField(fieldMistakesSchema) }, (f) => {
     // A file in the wrong format has an error on every line.
     const more = f.mistakes.length > 5 ? `... and ${pluralize(f.mistakes.length - 5, 'more error')}\n` : ''
     const first = f.mistakes.slice(0, 5).map((mistake) => `${mistake}\n`)

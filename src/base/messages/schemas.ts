@@ -21,6 +21,11 @@ export const numberFactSchema = z.number()
 export const optionalField = <T extends z.ZodType>(schema: T) => z.exactOptional(schema)
 export const booleanFactSchema = z.boolean()
 export const textListSchema = z.array(safeTextSchema).max(1000).readonly()
+/** The mistakes in one object of the configuration that concern a single field. */
+export const fieldMistakesSchema = z
+  .array(z.object({ field: safeTextSchema, problem: safeTextSchema }))
+  .max(1000)
+  .readonly()
 
 /** A field that older versions omit, and that is validated separately if present. */
 export const uncheckedField = z.unknown().optional()

@@ -18,6 +18,11 @@ export const alertNotificationsSetting = defineScalarSetting({
       off: { verb: 'del', summary: 'Notify of each network event, and only list the alerts' },
     },
   },
+  form: {
+    label: 'Notifications',
+    help: 'An alert groups the network events of one fault.',
+    choices: { on: 'One per alert', off: 'One per network event' },
+  },
   guide: 'guides/alerts.md',
   // The notifier of an older release would ignore the setting once its server became the master.
   requiredProtocol: PROTOCOL_VERSIONS.alerts,
@@ -42,6 +47,11 @@ export const alertSeveritySetting = defineScalarSetting({
     show: 'Show how the severity of an alert is chosen',
     example: 'impact',
   },
+  form: {
+    label: 'Severity of alerts',
+    help: 'By impact, lost traffic is CRITICAL and a failed spare cable is INFO.',
+    choices: { impact: 'By impact', fixed: 'Fixed for each kind of fault' },
+  },
   guide: 'guides/alerts.md',
 })
 
@@ -54,6 +64,18 @@ export const flapHoldSetting = defineScalarSetting({
     set: 'Set for how long a fault that returns counts as the same one, and its alert may stay open',
     show: 'Show the hold for recurring faults',
     example: '1h',
+  },
+  form: {
+    label: 'Hold for recurring faults',
+    help: 'A fault that returns within this time counts as the same one.',
+    choices: {
+      off: 'Off',
+      '10m': '10 minutes',
+      '1h': '1 hour',
+      '6h': '6 hours',
+      '1d': '1 day',
+      '2d': '2 days',
+    },
   },
   guide: 'guides/alerts.md',
   requiredProtocol: PROTOCOL_VERSIONS.watermarks,

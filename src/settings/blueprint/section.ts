@@ -3,6 +3,7 @@ import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../framework/configuration.ts'
+import { validateField } from '../framework/field-errors.ts'
 import {
   type EditContext,
   type Objects,
@@ -69,7 +70,7 @@ function toCable(name: string, peer: string): ExpectedCable {
   const parsed = parsePtmOptions(options)
   if (parsed.problems.length > 0) refuse(parsed.problems.join('; '))
   return createExpectedCable(
-    [...parseEnd(name, 'the name'), ...parseEnd(end, 'the other end')],
+    [...validateField('name', () => parseEnd(name, 'the name')), ...parseEnd(end, 'the other end')],
     parsed.options,
   )
 }

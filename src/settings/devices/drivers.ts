@@ -8,6 +8,7 @@ export const TRANSPORTS = {
 } as const
 
 interface Driver {
+  readonly label: string
   readonly transport: keyof typeof TRANSPORTS
 }
 
@@ -16,10 +17,10 @@ interface Driver {
  * device's `ansible_network_os`.
  */
 export const DRIVERS = {
-  snmp: { transport: 'snmp' },
-  eos: { transport: 'eapi' },
-  nxos: { transport: 'ssh' },
-  junos: { transport: 'ssh' },
+  snmp: { label: 'SNMP', transport: 'snmp' },
+  eos: { label: 'Arista EOS', transport: 'eapi' },
+  nxos: { label: 'Cisco NX-OS', transport: 'ssh' },
+  junos: { label: 'Juniper Junos', transport: 'ssh' },
 } as const satisfies Readonly<Record<string, Driver>>
 
 export type DriverName = keyof typeof DRIVERS

@@ -1,6 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { withField } from '../framework/field-errors.ts'
 import { type Login, loginSchema } from './credential.ts'
-import { findLoginType, LOGIN_TYPES, type LoginValues } from './login-types.ts'
+import { findLoginType, LOGIN_TYPES, type LoginValues, toLoginFileKey } from './login-types.ts'
 
 /** Builds a login from the values of a command. Throws an ApiError that quotes none of them. */
 export function parseLogin(type: string, values: LoginValues): Login {
@@ -27,11 +28,12 @@ export function parseLogin(type: string, values: LoginValues): Login {
   const [name, value] = Object.entries(loginType.values).find(([, { path }]) => path === invalidPath)!
   return refuse(
     `The ${value.secret?.prompt.toLowerCase() ?? name.replace('-', ' ')} must be ${value.description}`,
+    toLoginFileKey(value.path),
   )
 }
 
-function refuse(problem: string): never {
-  throw new ApiError(apiErrors.create('bad-credential', { problem }))
+function refuse(problem: string, field?: string): never {
+  throw withField(new ApiError(apiErrors.create('bad-credential', { problem })), field)
 }
 
 /** Lists the values that are one of a few choices, such as `auth sha256`. They cannot be secrets. */

@@ -21,7 +21,7 @@ import { toHeldDevice } from './device-hold.ts'
 import { DRIVER_NAMES, describeLoginMismatch, getTransport } from './drivers.ts'
 import { parseDeviceFingerprint } from './fingerprint.ts'
 import type { HeldDevice } from './held-device.ts'
-import { findLoginType, LOGIN_TYPES } from './login-types.ts'
+import { findLoginType, LOGIN_TYPES, toLoginFileKey } from './login-types.ts'
 import { parseLogin, readLoginValue } from './parse-login.ts'
 import { MAX_PROFILES, type Profile, profileSchema, type StoredProfile } from './profile.ts'
 import {
@@ -37,12 +37,11 @@ import { type JumpFields, parseJumpFields } from './server/jump-entry.ts'
 
 type CredentialEntry = Readonly<Record<string, string | undefined>> & { readonly type: Login['type'] }
 
-/** A file names each value after its place in the stored login: `auth.passphrase` is `auth_passphrase`. */
 const listLoginFields = (type: string) =>
   Object.entries(findLoginType(type)?.values ?? {}).map(([argument, value]) => ({
     ...value,
     argument,
-    key: value.path.replace('.', '_'),
+    key: toLoginFileKey(value.path),
     isSecret: Boolean(value.secret ?? value.isFile),
   }))
 
@@ -150,16 +149,21 @@ const toJumpEntry = ({ jump, jumpCredential, jumpFingerprint }: JumpFields) => (
 function normalizeDevice(entry: Entry, name: string, { before, after }: PlanContext): Entry {
   const { credential } = entry
   const parsed = parseDeviceEntry({ address: entry.address, port: entry.port?.toString() })
-  if (Array.isArray(parsed)) refuse(parsed.join('; '))
+  if (Array.isArray(parsed))
+    refuse(
+      parsed.join('; '),
+      Array.isArray(parseDeviceEntry({ address: entry.address })) ? 'address' : 'port',
+    )
   const previous = before(devicesSection).get(name)
   // The name is not repeated, because a community in its place is a likely mistake.
-  const login = after(credentialsSection).get(credential) ?? refuse('no valid credential has that name')
+  const login =
+    after(credentialsSection).get(credential) ?? refuse('no valid credential has that name', 'credential')
   const driver = chooseDriver({ driver: entry.driver }, login, previous?.driver)
-  if (typeof driver !== 'string') refuse(driver.problem)
+  if (typeof driver !== 'string') refuse(driver.problem, 'driver')
   const { port: standardPort, identity } = getTransport(driver)
   const given =
     entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
-  if (given && 'problem' in given) refuse(given.problem)
+  if (given && 'problem' in given) refuse(given.problem, 'fingerprint')
   // A file without the fingerprint does not undo `netq accept device`.
   const kept = previous && getTransport(previous.driver!).identity === identity ? previous : undefined
   const port = parsed.port === standardPort ? undefined : parsed.port
@@ -169,7 +173,7 @@ function normalizeDevice(entry: Entry, name: string, { before, after }: PlanCont
     (one) => after(credentialsSection).get(one),
     before(devicesSection).values().map(toStored),
   )
-  if (typeof jump === 'string') refuse(jump)
+  if (typeof jump === 'string') refuse(jump, 'jump')
   return omitEmpty({
     address: parsed.address,
     credential,

@@ -11,6 +11,10 @@ export const flowLearningSetting = defineScalarSetting({
     show: 'Show whether flows are learned',
     example: 'on',
   },
+  form: {
+    label: 'Flow learning',
+    help: 'Agents report which TCP services are in use.',
+  },
   guide: 'guides/flows.md',
   requiredProtocol: PROTOCOL_VERSIONS.flows,
 })

@@ -2,6 +2,7 @@ import type { ZodType } from 'zod'
 import type { CommandResult } from '../../base/messages/command-results.ts'
 import type { ErrorValue } from '../../base/messages/errors.ts'
 import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
+import type { FieldForm } from './section-form.ts'
 
 /** The JSON body that stands for a value. */
 type ValueBody = Readonly<Record<string, string | boolean>>
@@ -37,6 +38,8 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly commands:
     | { readonly set: string; readonly show: string; readonly example: NoInfer<V> }
     | { readonly noun: string; readonly byValue: Record<NoInfer<V>, { verb: string; summary: string }> }
+  /** Its label and help in the console, which has the settings whose `restore` is `adopt`. */
+  readonly form?: FieldForm
   /** The page that explains the setting, relative to `docs/`. */
   readonly guide: string
   /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */

@@ -1,6 +1,7 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
+import { toLimitCliName } from './definitions.ts'
 import { setLimitRoute, showLimitsRoute } from './routes.ts'
-import { historyTableNames, LIMITS_HELP_TEXT, limitNames, MAX_LIMIT_VALUE, toLimitCliName } from './schema.ts'
+import { historyTableNames, LIMITS_HELP_TEXT, limitNames, MAX_LIMIT_VALUE } from './schema.ts'
 
 const LIMIT_CHOICES = limitNames.map(toLimitCliName).join('|')
 const LIMIT_RANGE = `1-${MAX_LIMIT_VALUE}`

@@ -1,31 +1,5 @@
 import { queryableTableTitles } from '../../tables/index.ts'
-
-/**
- * The per-host and cluster-wide limits of `netq config ts set limit <name> <amount>`. The defaults are
- * generous, since they only guard against broken or malicious agents. `of` and `unit` appear in JSON output.
- */
-export const LIMIT_DEFINITIONS = {
-  /** Deleting a whole table, as an empty full sync does, blocks the master for 4 µs per row. */
-  rows: { amount: 250_000, of: 'a host', unit: '' },
-  tables: { amount: 64, of: 'a host', unit: '' },
-  /** Redis memory used by the host's rows. */
-  mebibytes: { amount: 256, of: 'a host', unit: '' },
-  /** Allows a burst of one minute's worth. A row counts once per KiB. */
-  changes: { amount: 10_000, of: 'a host', unit: 'a second' },
-  hosts: { amount: 5000, of: 'all', unit: '' },
-  'new-hosts': { amount: 200, of: 'all', unit: 'a minute' },
-  /** The retention of the change log, if memory allows. */
-  'log-minutes': { amount: 30, of: 'all', unit: '' },
-  /** The retention of the history on each server, if disk space allows. */
-  'past-days': { amount: 30, of: 'all', unit: '' },
-  /** The size of the history. It is also capped at a third of the disk, which is usually less. */
-  'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
-  /**
-   * The audit log's retention if `past-days` is shorter. It is stored with the log (store/lua/limits.lua), so
-   * that no configuration file or restore can lower it.
-   */
-  'audit-days': { amount: 30, of: 'all', unit: '' },
-} as const
+import { LIMIT_DEFINITIONS, toLimitCliName } from './definitions.ts'
 
 export type LimitName = keyof typeof LIMIT_DEFINITIONS
 export const limitNames = Object.keys(LIMIT_DEFINITIONS) as readonly LimitName[]
@@ -33,9 +7,6 @@ export const MAX_LIMIT_VALUE = 1_000_000_000
 
 const SCOPE_LABELS = { 'a host': 'per host', all: 'cluster-wide' } as const
 export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMIT_DEFINITIONS[name].of]
-
-/** The CLI spelling of a limit: `past-days`, the stored and sent name, is typed as `history-days`. */
-export const toLimitCliName = (name: string) => name.replace(/^past-/, 'history-')
 
 /** Returns the unit with a leading space, or '' if the limit has none. */
 export const formatLimitUnit = (name: LimitName) =>

@@ -3,15 +3,14 @@ import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import type { FunctionCall } from '../framework/configuration-edit.ts'
 import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
+import { LIMIT_DEFINITIONS, toLimitCliName } from './definitions.ts'
 import {
   historyTableNames,
-  LIMIT_DEFINITIONS,
   type LimitEdit,
   type LimitName,
   limitNames,
   MAX_LIMIT_VALUE,
   PER_TABLE_LIMITS,
-  toLimitCliName,
   toLimitHashField,
 } from './schema.ts'
 

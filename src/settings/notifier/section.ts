@@ -74,7 +74,7 @@ export const channelsSection: Section<Fields> = {
   read: (hash) => readEntries(hash, 'notifier-integrations'),
   async normalize(entry, name) {
     const problem = splitMailServer({ ...entry })
-    if (problem) refuse(problem)
+    if (problem) refuse(problem, 'server')
     const { sections } = await parseNotifierSections(
       JSON.stringify({ 'notifier-integrations': [entry] }),
       name,
@@ -118,7 +118,7 @@ export const filtersSection: Section<Fields> = {
     return [...after(filtersSection)].flatMap(([name, { output = [] }]) =>
       (output as string[])
         .flatMap((one, _, all) => validateOutput(one, all, channels) ?? [])
-        .map((problem): Problem => [name, problem]),
+        .map((problem): Problem => [name, problem, 'output']),
     )
   },
   listWarnings: ({ after, listChanged, isListed }) => [

@@ -10,5 +10,9 @@ export const passiveLossSetting = defineScalarSetting({
     show: 'Show whether agents look for packet loss in their counters',
     example: 'off',
   },
+  form: {
+    label: 'Passive loss detection',
+    help: 'Agents look for packet loss in their TCP and interface counters.',
+  },
   guide: 'guides/packet-loss.md',
 })

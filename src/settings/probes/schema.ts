@@ -10,6 +10,10 @@ export const probesSetting = defineScalarSetting({
     show: 'Show whether probes are on',
     example: 'on',
   },
+  form: {
+    label: 'Probes',
+    help: 'Agents ping their gateways and each other.',
+  },
   guide: 'guides/probes.md',
   invalidCode: 'bad-probes',
   describeChange: (value) => [{ code: `probes-${value}`, facts: {} }],

@@ -7,6 +7,7 @@ import { compileAddressGlob } from '../../base/text/net/typed-address.ts'
 import { isFullRegexMatch, validateRegex } from '../../base/text/parse/regex.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { checkNames } from '../../query/definitions/check-specs.ts'
+import { withField } from '../framework/field-errors.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
@@ -96,7 +97,7 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
       compileFailureMatcher(about ?? '')
     } catch (error) {
       const problem = `${toPrintable((error as Error).message)}. Nothing was changed.`
-      throw new ApiError(apiErrors.create('bad-argument', { problem }), { cause: error })
+      throw withField(new ApiError(apiErrors.create('bad-argument', { problem }), { cause: error }), 'about')
     }
     return {
       ...base,

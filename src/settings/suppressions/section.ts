@@ -58,6 +58,7 @@ function warnOfEnded({ after, listChanged, now }: PlanContext): string[] {
 export const suppressionsSection: Section<Entry> = defineRecordSection(suppressionSetting, {
   summary: 'Known failures that checks ignore, until a time or else until the failure changes.',
   entrySchema,
+  hostsField: 'hostname',
   toEntry,
   toRecord,
   findMistake: (written) =>

@@ -3,6 +3,7 @@ import type { RouteInput } from '../../base/protocol/route.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { isNodePattern } from '../../base/text/net/node-selector.ts'
 import { approximateRegex } from '../../base/text/parse/glob-suggestions.ts'
+import { validateField, withField } from '../framework/field-errors.ts'
 import { type NamedSettingRecord, SETTING_NAME_PATTERN } from '../framework/named-setting.ts'
 import {
   explainUnsupportedEvent,
@@ -20,8 +21,8 @@ const MAX_DURATION_MS = 24 * 3_600_000
 
 export type ThresholdRequest = RouteInput<typeof addThresholdRoute>
 
-export function rejectRule(problem: string): never {
-  throw new ApiError(apiErrors.create('bad-tca', { problem }))
+export function rejectRule(problem: string, field?: string): never {
+  throw withField(new ApiError(apiErrors.create('bad-tca', { problem })), field)
 }
 
 /** Throws ApiError if the ID is unknown, or needs data that netq does not have. */
@@ -75,18 +76,18 @@ export function changeRule(
 ): ThresholdRule {
   const event = requireThresholdEvent(rule.eventId)
   const { isDefault, threshold, recovery, suppressedUntil, suppressedAt, ...kept } = rule
-  const { severity = rule.severity, isActive = rule.isActive, forMs = rule.durationMs } = request
-  if (forMs > MAX_DURATION_MS) rejectRule('The duration can be at most 24h')
+  const { scope, severity = rule.severity, isActive = rule.isActive, forMs = rule.durationMs } = request
+  if (forMs > MAX_DURATION_MS) rejectRule('The duration can be at most 24h', 'duration')
   const until = request.suppressSeconds === undefined ? suppressedUntil : now + request.suppressSeconds * 1000
   const start = request.suppressSeconds === undefined ? suppressedAt : now
   return {
     ...kept,
-    ...(request.scope === undefined ? {} : parseScope(request.scope, event, hasDevices)),
+    ...(scope === undefined ? {} : validateField('scope', () => parseScope(scope, event, hasDevices))),
     severity,
     isActive,
     durationMs: forMs,
     channels: changeChannels(rule, request),
-    ...changeLimits(rule, request, event),
+    ...validateField('threshold', () => changeLimits(rule, request, event)),
     ...(until !== undefined && until > now
       ? { suppressedUntil: until, ...(start && { suppressedAt: start }) }
       : {}),
@@ -173,9 +174,10 @@ function validateLimits(event: ThresholdEvent, threshold: number, recovery: numb
     rejectRule(`The threshold of ${id} must be ${bound === 'upper' ? 'at least' : 'above'} ${format(min)}`)
   if (threshold >= max) rejectRule(`The threshold of ${id} must be below ${format(max)}`)
   if (recovery === undefined) return
-  if (recovery < min) rejectRule(`The recovery value must be at least ${format(min)}`)
+  if (recovery < min) rejectRule(`The recovery value must be at least ${format(min)}`, 'recovery')
   if (bound === 'upper' ? recovery > threshold : recovery < threshold)
     rejectRule(
       `The recovery value, ${format(recovery)}, cannot be ${bound === 'upper' ? 'above' : 'below'} the threshold, ${format(threshold)}. Give another one, or: recovery none`,
+      'recovery',
     )
 }

@@ -10,6 +10,7 @@ import { parseDuration } from '../../base/text/parse/time.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { devicesSection } from '../devices/section.ts'
+import { validateField } from '../framework/field-errors.ts'
 import { buildAddEdit } from '../framework/registry.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
@@ -65,7 +66,7 @@ const toEntry = (rule: ThresholdRule): Entry =>
 
 function toRule(entry: Entry, name: string, { now, by, after }: PlanContext): ThresholdRule {
   const { event: eventId, duration = '0s', active: isActive, ...options } = entry
-  const event = requireThresholdEvent(eventId)
+  const event = validateField('event', () => requireThresholdEvent(eventId))
   const forMs = /^0s?$/.test(duration) ? 0 : parseDuration(duration)
   if (forMs === undefined) refuse('`duration` must be a duration such as 5m')
   const thresholdType = entry.threshold === undefined && event.vendorLimit ? 'vendor_set' : 'user_set'
@@ -96,7 +97,7 @@ export const thresholdsSection: Section<Entry> = {
     return [...after(thresholdsSection)].flatMap(([name, entry]) =>
       (entry.channels ?? [])
         .filter((one) => !after(channelsSection).has(one) && (rules.includes(name) || channels.includes(one)))
-        .map((one): Problem => [name, `it notifies the channel ${one}, which would not exist`]),
+        .map((one): Problem => [name, `it notifies the channel ${one}, which would not exist`, 'channels']),
     )
   },
   write(context) {

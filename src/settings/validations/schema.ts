@@ -4,6 +4,7 @@ import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { checkNames } from '../../query/definitions/check-specs.ts'
+import { withField } from '../framework/field-errors.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
@@ -150,7 +151,10 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
       ? findArgumentProblem(args, names)
       : 'The validation interval must be a whole number of milliseconds'
     if (!(every >= MIN_VALIDATION_INTERVAL_MS))
-      throw new ApiError(apiErrors.create('often-validation', typeof every === 'number' ? {} : { problem }))
+      throw withField(
+        new ApiError(apiErrors.create('often-validation', typeof every === 'number' ? {} : { problem })),
+        'every',
+      )
     if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-validation'))
     if (problem) throw new ApiError(apiErrors.create('bad-validation', { problem }))
     if (isTrace && !hasTraceEndpoints(args)) throw new ApiError(apiErrors.create('incomplete-trace'))

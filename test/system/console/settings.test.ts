@@ -19,12 +19,25 @@ async function openSettings(user?) {
   return opened
 }
 
+const findMark = (page, step, name) =>
+  page
+    .getByRole('listitem')
+    .filter({ has: page.locator('strong', { hasText: step }) })
+    .getByRole('img', { name, exact: true })
+
 it('writes every kind of object through the forms that the schema describes', async () => {
   const { page, errors } = await openSettings()
   for (const [tab, button, fields] of [
-    ['Settings', 'Edit flap-hold', { '': '1h' }],
-    ['Limits', 'Add limit', { name: 'hosts', '': '77' }],
-    ['Labels', 'Add node', { name: 'leaf01', '': 'role=leaf site=ams' }],
+    ['Monitoring and alerts', 'Edit Hold for recurring faults', { '': '1h' }],
+    ['Limits', 'Edit Nodes in the cluster', { '': '77' }],
+    ['Limits', 'Add limit for one table', { name: 'history-days:route', '': '7' }],
+    ['Delivery', 'Edit Log level', { '': 'debug' }],
+    [
+      'SNMP profiles',
+      'Add profile',
+      { name: 'acme', match: '1.3.6.1.4.1.9', cpu: '[{"percent": "1.3.6.1.4.1.9.1"}]' },
+    ],
+    ['Labels', 'Add labels', { name: 'leaf01', '': 'role=leaf site=ams' }],
     ['Intent', 'Add rule', { name: 'db', from: 'role=leaf, web*', reach: '10.0.0.9', port: '5432' }],
     ['Credentials', 'Add credential', { name: 'lab', community: 'sesame' }],
     ['Devices', 'Add device', { name: 'sw1', address: '127.0.0.1', port: '16101', credential: 'lab' }],
@@ -32,7 +45,7 @@ it('writes every kind of object through the forms that the schema describes', as
     [
       'Thresholds',
       'Add threshold',
-      { name: 'busy', event: 'TCA_CPU_UTILIZATION_UPPER', threshold: '90', active: 'false' },
+      { name: 'busy', event: 'TCA_CPU_UTILIZATION_UPPER', threshold: '90', active: false },
     ],
     ['Suppressions', 'Add suppression', { name: 'spare', check: 'interfaces', about: 'swp3*' }],
     [
@@ -43,11 +56,13 @@ it('writes every kind of object through the forms that the schema describes', as
     ['Blueprint', 'Add cable', { name: 'leaf01:swp51', '': 'spine01:swp1' }],
   ]) {
     await submitSetting(page, tab, button, fields)
-    await page.getByText('Applied 1 change.').waitFor()
+    await page.getByText(/^(Added|Saved) /).waitFor()
   }
   expect(await exportJson()).toMatchObject({
     settings: { 'flap-hold': '1h' },
-    limits: { hosts: 77 },
+    limits: { hosts: 77, 'history-days:route': 7 },
+    notifier: { log_level: 'debug' },
+    profiles: { acme: { cpu: [{ percent: '1.3.6.1.4.1.9.1' }] } },
     labels: { leaf01: { role: 'leaf', site: 'ams' } },
     intent: { db: { from: ['role=leaf', 'web*'], port: '5432' } },
     devices: { sw1: { port: 16101 } },
@@ -60,7 +75,39 @@ it('writes every kind of object through the forms that the schema describes', as
   await page.getByRole('link', { name: 'Thresholds', exact: true }).click()
   await click(page, 'Delete busy')
   await click(page, 'Delete')
-  await page.getByText('- thresholds busy').waitFor()
+  await page.getByText('Deleted threshold busy.').waitFor()
+  expect(errors).toEqual([])
+})
+
+it('adds a Slack channel from the setup, and shows an error beside its field', async () => {
+  const { page, errors } = await openSettings()
+  await findMark(page, 'Get notified', 'Not done').waitFor()
+  await click(page, 'Add a Slack channel')
+  const url = page.getByRole('dialog').getByLabel('URL')
+  await url.fill('hooks')
+  await click(page, 'Save')
+  await expect.poll(() => url.getAttribute('aria-invalid')).toBe('true')
+  const [errorId] = (await url.getAttribute('aria-describedby')).split(' ')
+  expect(await page.locator(`#${errorId}`).textContent()).toMatch(/^"Webhook URL" must be an https/)
+  expect(await url.inputValue()).toBe('hooks')
+  expect(await page.getByLabel('Trusted CAs').isVisible()).toBe(false)
+  expect(await findA11yViolations(page)).toEqual([])
+  await url.fill('http://127.0.0.1:9/')
+  await click(page, 'Save')
+  await page.getByText('Slack, for INFO and above.').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+
+  await page.getByRole('link', { name: 'Setup' }).click()
+  await findMark(page, 'Get notified', 'Done').waitFor()
+  await findMark(page, 'Grow to three servers', 'Done').waitFor()
+  expect(await page.getByText('Form a cluster').count()).toBe(0)
+  await click(page, 'Add a Slack channel')
+  expect(await page.getByRole('dialog').getByLabel('Name').inputValue()).toBe('slack-2')
+  await click(page, 'Cancel')
+  await submitSetting(page, 'Channels', 'Edit slack', { tag: '@netops' })
+  await click(page, 'Delete slack')
+  await click(page, 'Delete')
+  await page.getByText('Deleted channel slack.').waitFor()
   expect(errors).toEqual([])
 })
 
@@ -76,10 +123,11 @@ it('adds and tests a channel, keeps its secrets, and wants them again for a new 
     secret: SECRET,
   })
   await submitSetting(page, 'Channels', 'Edit hook', { severity: 'ERROR' })
-  await page.getByText('severity=ERROR').waitFor()
+  await page.getByText('Webhook, for ERROR and above.').waitFor()
   await click(page, 'Test hook')
   await click(page, 'Send a test to hook')
-  await page.getByText('Done').waitFor()
+  await page.getByText('Done', { exact: true }).waitFor()
+  await click(page, 'Close')
   expect([receiver.events.length, receiver.badSignatures]).toEqual([1, 0])
   await submitSetting(page, 'Channels', 'Edit hook', { url: 'http://127.0.0.1:9/' })
   await page.getByText('give all of its secrets again').waitFor()
@@ -104,7 +152,7 @@ it('begins the setup of a new server with hardening, and marks that step as done
   expect(await findA11yViolations(page)).toEqual([])
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(open)')
   await harden.click()
-  await page.getByText('Hardened', { exact: true }).waitFor()
+  await findMark(page, 'Harden', 'Done').waitFor()
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(token)')
   expect(errors).toEqual([])
 })

@@ -1,171 +1,173 @@
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { consoleConfigurationRoute } from '../../../src/console/definitions/routes.ts'
-import {
-  type ApplyRequest,
-  type ApplyResult,
-  type FormSchema,
-  formatApplyResult,
-  isSecretReference,
-} from '../../../src/settings/framework/configuration.ts'
+import type { ApplyRequest, ApplyResult } from '../../../src/settings/framework/configuration.ts'
 import { WarningBanner } from '../../components/common.tsx'
-import { fetchConsoleJson } from '../../lib/api.ts'
-import { useInitialFocus } from '../../lib/use-initial-focus.ts'
+import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
+import { FieldInput } from './field-input.tsx'
+import { NO_ERRORS, placeErrors } from './form-errors.ts'
 import {
   buildValue,
   type Draft,
+  describeNameField,
   type FormField,
-  formatValue,
+  hasOwnValue,
   listFields,
+  listTypes,
   readField,
-  selectObjectSchema,
 } from './form-model.ts'
+import type { Configuration, SettingsSection } from './section-model.ts'
 
 export interface ObjectEdit {
+  readonly section: SettingsSection
   readonly do: 'add' | 'set' | 'delete'
   readonly name: string
-  readonly stored?: unknown
+  /** The values with which a new object begins. */
+  readonly draft?: Draft
 }
 
 interface ObjectFormProps {
-  readonly what: string
-  readonly section: FormSchema
   readonly edit: ObjectEdit
-  readonly onClose: (result?: ApplyResult) => void
+  readonly configuration: Configuration
+  readonly onSaved: (outcome: string, warnings: readonly string[]) => void
+  readonly onClose: () => void
 }
 
-const VERBS = { add: 'Add', set: 'Edit', delete: 'Delete' }
+const VERBS = {
+  add: ['Add', 'Added'],
+  set: ['Edit', 'Saved'],
+  delete: ['Delete', 'Deleted'],
+  reset: ['Reset', 'Reset'],
+} as const
 
 /** Adds, edits or deletes an object of any section. */
-export function ObjectForm({ what, section, edit, onClose }: ObjectFormProps) {
-  const heading = useInitialFocus<HTMLHeadingElement>()
+export function ObjectForm({ edit, configuration, onSaved, onClose }: ObjectFormProps) {
+  const { section } = edit
+  const element = useRef<HTMLFormElement>(null)
   const [name, setName] = useState(edit.name)
-  const schema = selectObjectSchema(section, name)
-  const firstType = edit.do === 'add' && schema.oneOf?.[0]?.properties?.type?.const
-  const [draft, setDraft] = useState<Draft>(firstType ? { type: firstType } : {})
-  const [error, setError] = useState<string>()
+  const [firstType] = edit.do === 'add' ? listTypes(section.schema) : []
+  const [draft, setDraft] = useState<Draft>({ ...(firstType && { type: firstType }), ...edit.draft })
+  const [errors, setErrors] = useState(NO_ERRORS)
   const [preview, setPreview] = useState<ApplyResult>()
   const [isBusy, setBusy] = useState(false)
   const isDeletion = edit.do === 'delete'
-  const fields = isDeletion ? [] : listFields(schema, draft.type ?? String(readField(edit.stored, 'type')))
+  const stored = edit.do === 'add' ? undefined : section.objects.get(name)
+  const object = { section, name, stored, draft }
+  const fields = isDeletion ? [] : listFields(object, configuration)
+  const nameFields = edit.do === 'add' ? [describeNameField(section)] : []
+  const [verb, pastVerb] = VERBS[isDeletion && section.fixedFields ? 'reset' : edit.do]
+  const toSubject = (one: string) => section.fixedFields?.get(one)?.label ?? `${section.noun} ${one}`.trim()
+  const title = `${verb} ${edit.do === 'add' ? section.noun : toSubject(name)}`
+
+  // After an error, the focus goes to its field, even if that is folded away.
+  useLayoutEffect(() => {
+    const invalid = element.current?.querySelector<HTMLElement>('[aria-invalid]')
+    for (const folded of element.current?.querySelectorAll('details:has([aria-invalid])') ?? [])
+      folded.setAttribute('open', '')
+    invalid?.focus()
+  }, [errors])
+
   const send = (dryRun: boolean) => {
-    const request: ApplyRequest = {
-      do: edit.do,
-      what,
-      name,
-      value: buildValue(fields, draft, edit.stored),
-      dryRun,
+    const what = section.form.key
+    const request: ApplyRequest = { do: edit.do, what, name, value: buildValue(fields, object), dryRun }
+    const finish = ({ changes: [change], warnings }: ApplyResult) => {
+      // Deleting a built-in object restores its default.
+      const done = isDeletion && change?.action === 'change' ? 'Reset' : pastVerb
+      onSaved(change ? `${done} ${toSubject(name)}.` : 'Nothing to change.', warnings)
     }
     setBusy(true)
-    setError(undefined)
+    setErrors(NO_ERRORS)
     setPreview(undefined)
     fetchConsoleJson<ApplyResult>(consoleConfigurationRoute.path, {
       method: 'POST',
       body: JSON.stringify(request),
     })
-      .then(dryRun ? setPreview : onClose, ({ message }: Error) => setError(message))
+      .then(dryRun ? setPreview : finish, (error: FetchError) =>
+        setErrors(placeErrors(error, [...nameFields, ...fields], `${what} ${name}`)),
+      )
       .finally(() => setBusy(false))
   }
-  const title = `${VERBS[edit.do]} ${section.title} ${edit.name}`.trim()
-  const names = section.properties && { enum: Object.keys(section.properties) }
+  const toInput = (field: FormField) => (
+    <FieldInput
+      key={field.key}
+      field={field}
+      text={draft[field.key]}
+      stored={readField(stored, field.key)}
+      error={errors.byField.get(field.key)}
+      onChange={(text) => setDraft((old) => ({ ...old, [field.key]: text }))}
+    />
+  )
+  const folded = fields.filter((field) => field.form.isRare && !hasOwnValue(field, stored))
   return (
-    <section class="action-form" aria-label={title}>
-      <div class="title">
-        <h2 ref={heading} tabIndex={-1}>
-          {title}
-        </h2>
-        <button type="button" class="plain" onClick={() => onClose()}>
-          Close
-        </button>
-      </div>
-      <form
-        onInput={() => setPreview(undefined)}
-        onSubmit={(event) => {
-          event.preventDefault()
-          send(false)
-        }}
-      >
-        {edit.do === 'add' && (
-          <FieldInput
-            field={{ key: 'name', schema: names ?? {}, isRequired: true }}
-            text={name}
-            onChange={setName}
-          />
-        )}
-        {fields.map((field) => (
-          <FieldInput
-            key={field.key}
-            field={field}
-            text={draft[field.key]}
-            stored={readField(edit.stored, field.key)}
-            onChange={(text) => setDraft((old) => ({ ...old, [field.key]: text }))}
-          />
-        ))}
-        <WarningBanner messages={error?.split('\n') ?? []} level="bad" />
-        {preview && <pre role="status">{formatApplyResult(preview)}</pre>}
+    <form
+      ref={element}
+      class="object-form"
+      aria-label={title}
+      onInput={() => setPreview(undefined)}
+      onSubmit={(event) => {
+        event.preventDefault()
+        send(false)
+      }}
+    >
+      <h2>{title}</h2>
+      {isDeletion && stored !== undefined && <p>{section.form.describeRow?.(stored as never)}</p>}
+      {nameFields.map((field) => (
+        <FieldInput
+          key="name"
+          field={field}
+          text={name}
+          error={errors.byField.get('name')}
+          onChange={setName}
+        />
+      ))}
+      {fields.filter((field) => !folded.includes(field)).map(toInput)}
+      {folded.length > 0 && (
+        <details>
+          <summary>More options</summary>
+          <div>{folded.map(toInput)}</div>
+        </details>
+      )}
+      <div class="form-footer">
+        <WarningBanner messages={errors.general} level="bad" />
+        {preview && <ChangePreview result={preview} fields={fields} />}
         <div class="form-buttons">
           <button type="submit" class={isDeletion ? 'primary destructive' : 'primary'} disabled={isBusy}>
-            {isDeletion ? 'Delete' : 'Save'}
+            {isDeletion ? verb : 'Save'}
           </button>
           <button type="button" disabled={isBusy} onClick={() => send(true)}>
             Preview
           </button>
+          <button type="button" class="plain" onClick={onClose}>
+            Cancel
+          </button>
         </div>
-      </form>
-    </section>
+      </div>
+    </form>
   )
 }
 
-interface FieldInputProps {
-  readonly field: FormField
-  /** Undefined until the user types. */
-  readonly text: string | undefined
-  readonly stored?: unknown
-  readonly onChange: (text: string) => void
+interface ChangePreviewProps {
+  readonly result: ApplyResult
+  readonly fields: readonly FormField[]
 }
 
-function FieldInput({ field: { key, schema, isRequired }, text, stored, onChange }: FieldInputProps) {
-  const id = `field-${key}`
-  const isKept = text === undefined && isSecretReference(stored)
-  const choices = schema.type === 'boolean' ? ['true', 'false'] : schema.enum
-  const shared = {
-    id,
-    value: text ?? (isKept ? '' : formatValue(stored)),
-    required: isRequired && !isKept,
-    'aria-describedby': schema.description && `${id}-hint`,
-    onInput: (event: Event) => onChange((event.currentTarget as HTMLInputElement).value),
-  }
-  const typed = {
-    ...shared,
-    placeholder: isKept ? 'unchanged' : formatValue(schema.default),
-    spellcheck: false,
-  }
+function ChangePreview({ result: { changes, warnings }, fields }: ChangePreviewProps) {
+  const lines = changes.flatMap(({ action, name, fields: changed }) =>
+    action === 'delete'
+      ? `${name} would be removed.`
+      : changed.map(({ key, before, after }) => {
+          const field = fields.find((one) => one.key === key)
+          const values = (action === 'add' ? [after] : [before, after]).map(
+            (value) => field?.choices?.get(value ?? '') ?? value ?? 'none',
+          )
+          return `${field?.form.label ?? key}: ${values.join(' → ')}`
+        }),
+  )
   return (
-    <div class="form-field">
-      <label for={id}>
-        {key || 'value'}
-        {shared.required && <span aria-hidden="true"> *</span>}
-      </label>
-      {choices ? (
-        <select {...shared}>
-          {['', ...choices].map((choice) => (
-            <option key={choice}>{choice}</option>
-          ))}
-        </select>
-      ) : schema.contentMediaType ? (
-        <textarea {...typed} rows={1} />
-      ) : schema.writeOnly ? (
-        <input {...typed} type="password" autocomplete="new-password" />
-      ) : (
-        <input {...typed} list={`${id}-examples`} autocomplete="off" autocapitalize="none" />
-      )}
-      <datalist id={`${id}-examples`}>
-        {schema.examples?.map((example) => (
-          <option key={example} value={example} />
-        ))}
-      </datalist>
-      <small id={`${id}-hint`} class="muted">
-        {schema.description}
-      </small>
+    <div class="change-preview" role="status">
+      <strong>{changes.length > 0 ? 'Not saved yet' : 'Nothing to change.'}</strong>
+      {[...lines, ...warnings].map((line) => (
+        <p key={line}>{line}</p>
+      ))}
     </div>
   )
 }

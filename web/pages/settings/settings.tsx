@@ -1,135 +1,161 @@
-import { useState } from 'preact/hooks'
-import { consoleConfigurationRoute } from '../../../src/console/definitions/routes.ts'
-import {
-  type ApplyResult,
-  type FormSchema,
-  formatApplyResult,
-} from '../../../src/settings/framework/configuration.ts'
+import { useEffect, useState } from 'preact/hooks'
+import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import { consoleConfigurationRoute, consoleSchemaRoute } from '../../../src/console/definitions/routes.ts'
+import type { FormSchema } from '../../../src/settings/framework/configuration.ts'
+import { SETTING_GROUPS, type SettingGroup } from '../../../src/settings/framework/section-form.ts'
+import { SECTION_FORMS } from '../../../src/settings/framework/section-forms.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
-import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { useFetch, useSession } from '../../lib/api.ts'
-import { useLocation } from '../../lib/router.ts'
-import { formatValue, listObjects } from './form-model.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { Dialog } from './dialog.tsx'
 import { type ObjectEdit, ObjectForm } from './object-form.tsx'
+import { SectionList } from './section-list.tsx'
+import { type Configuration, findGroup, listSections, suggestName } from './section-model.ts'
 import { SetupSteps } from './setup-steps.tsx'
 
-const MAX_LISTED_OBJECTS = 100
-
-const toTitle = (key: string) => key[0]!.toUpperCase() + key.slice(1).replace('-', ' ')
+/** The result of the last change, which its section shows. */
+interface Outcome {
+  readonly key: string
+  readonly text: string
+  readonly warnings: readonly string[]
+}
 
 export function SettingsPage() {
+  const { path, around } = useLocation()
+  const target = path.split('/')[2] ?? ''
+  const group = findGroup(target)
+  const { administers } = useSession()
   return (
     <>
       <h1>Settings</h1>
-      {useSession().administers ? <Sections /> : <p>Only administrators can see and change the settings.</p>}
+      {administers ? (
+        <div class="settings-page">
+          <GroupList current={group} />
+          <div class="settings">
+            <WarningBanner messages={around === undefined ? [] : ['These are the current settings.']} />
+            <GroupContent group={group} target={target} />
+          </div>
+        </div>
+      ) : (
+        <p>Only administrators can see and change the settings.</p>
+      )}
     </>
   )
 }
 
-function Sections() {
-  const { path, around } = useLocation()
+function GroupList({ current }: { readonly current: SettingGroup | undefined }) {
+  return (
+    <nav class="settings-groups" aria-label="Settings groups">
+      <div>
+        <PageLink to="/settings" current={!current}>
+          Setup
+        </PageLink>
+      </div>
+      {Object.entries(SETTING_GROUPS).map(([group, title]) => (
+        <div key={group}>
+          <PageLink to={`/settings/${group}`} current={group === current}>
+            {title}
+          </PageLink>
+          <ul>
+            {SECTION_FORMS.filter((form) => form.group === group).map((form) => (
+              <li key={form.key}>
+                <PageLink to={`/settings/${form.key}`}>{form.title}</PageLink>
+              </li>
+            ))}
+          </ul>
+        </div>
+      ))}
+    </nav>
+  )
+}
+
+let loadedSchema: FormSchema | undefined
+
+/** Fetches the schema once, because the server starts a thread to build it. */
+function useSchema(): { readonly data: FormSchema | undefined; readonly error: Error | undefined } {
+  const { data, error } = useFetch<FormSchema>(loadedSchema ? undefined : consoleSchemaRoute.path)
+  loadedSchema ??= data
+  return { data: loadedSchema, error }
+}
+
+interface GroupContentProps {
+  /** Undefined for the setup. */
+  readonly group: SettingGroup | undefined
+  /** The key of a section, if the URL names one. */
+  readonly target: string
+}
+
+function GroupContent({ group, target }: GroupContentProps) {
   const [revision, setRevision] = useState(0)
-  const schema = useFetch<FormSchema>(`${consoleConfigurationRoute.path}/schema`)
-  const configuration = useFetch<Readonly<Record<string, unknown>>>(consoleConfigurationRoute.path, revision)
+  const [edit, setEdit] = useState<ObjectEdit>()
+  const [action, setAction] = useState<AdminAction>()
+  const [outcome, setOutcome] = useState<Outcome>()
+  const schema = useSchema()
+  const configuration = useFetch<Configuration>(consoleConfigurationRoute.path, revision)
+  useEffect(() => setOutcome((old) => (old && findGroup(old.key) === group ? old : undefined)), [group])
   const error = schema.error ?? configuration.error
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
   if (!schema.data || !configuration.data) return <LoadingIndicator />
-  const sections = Object.entries(schema.data.properties!).filter(([, { title }]) => title)
-  const [what, section] = sections.find(([key]) => path === `/settings/${key}`) ?? []
+  const sections = listSections(schema.data, configuration.data)
+  const findSection = (key: string) => sections.find(({ form }) => form.key === key)!
   const reload = () => setRevision((last) => last + 1)
+  const startEdit = (next: ObjectEdit) => {
+    setOutcome(undefined)
+    setEdit(next)
+  }
+  const addChannel = (type: string) => {
+    const section = findSection('channels')
+    startEdit({ section, do: 'add', name: suggestName(section, type), draft: { type } })
+  }
+  const finishEdit = (text: string, warnings: readonly string[]) => {
+    const { key } = edit!.section.form
+    setEdit(undefined)
+    setOutcome({ key, text, warnings })
+    if (group) reload()
+    else navigate(buildUrl(`/settings/${key}`))
+  }
   return (
     <>
-      <WarningBanner messages={around === undefined ? [] : ['These are the current settings.']} />
-      <nav class="settings-tabs" aria-label="Settings">
-        <PageLink to="/settings" current={!what}>
-          Setup
-        </PageLink>
-        {sections.map(([key]) => (
-          <PageLink key={key} to={`/settings/${key}`} current={key === what}>
-            {toTitle(key)}
-          </PageLink>
+      {!group && (
+        <SetupSteps configuration={configuration.data} onChange={reload} onAddChannel={addChannel} />
+      )}
+      {sections
+        .filter(({ form }) => form.group === group)
+        .map((section, index) => (
+          <SectionList
+            key={section.form.key}
+            section={section}
+            isTarget={index > 0 && section.form.key === target}
+            onEdit={startEdit}
+            onAction={setAction}
+          >
+            {outcome?.key === section.form.key && (
+              <>
+                <p role="status">
+                  <StatusBadge level="good">{outcome.text}</StatusBadge>
+                </p>
+                <WarningBanner messages={outcome.warnings} />
+              </>
+            )}
+          </SectionList>
         ))}
-      </nav>
-      {what && section ? (
-        <ObjectList
-          key={what}
-          what={what}
-          section={section}
-          objects={listObjects(configuration.data[what])}
-          onChange={reload}
-        />
-      ) : (
-        <SetupSteps configuration={configuration.data} onChange={reload} />
+      {edit && (
+        <Dialog onClose={() => setEdit(undefined)}>
+          <ObjectForm
+            // The reload after the previous change may end while the form is open.
+            edit={{ ...edit, section: findSection(edit.section.form.key) }}
+            configuration={configuration.data}
+            onSaved={finishEdit}
+            onClose={() => setEdit(undefined)}
+          />
+        </Dialog>
+      )}
+      {action && (
+        <Dialog onClose={() => setAction(undefined)}>
+          <AdminActionForm action={action} onClose={() => setAction(undefined)} />
+        </Dialog>
       )}
     </>
-  )
-}
-
-interface ObjectListProps {
-  readonly what: string
-  readonly section: FormSchema
-  readonly objects: ReturnType<typeof listObjects>
-  readonly onChange: () => void
-}
-
-function ObjectList({ what, section, objects, onChange }: ObjectListProps) {
-  const [panel, setPanel] = useState<{
-    edit?: ObjectEdit
-    tested?: string
-    result?: ApplyResult | undefined
-  }>({})
-  const [search, setSearch] = useState('')
-  const { edit, tested, result } = panel
-  const matching = objects.filter(([name]) => name.includes(search))
-  const isFixed = what === 'settings'
-  const toButton = (label: string, name: string, next: typeof panel) => (
-    <button type="button" aria-label={`${label} ${name}`} onClick={() => setPanel(next)}>
-      {label}
-    </button>
-  )
-  return (
-    <div class="settings">
-      <div class="settings-row">
-        <p class="muted">{section.description}</p>
-        {!isFixed && toButton('Add', section.title!, { edit: { do: 'add', name: '' } })}
-      </div>
-      {edit && (
-        <ObjectForm
-          key={`${edit.do} ${edit.name}`}
-          {...{ what, section, edit }}
-          onClose={(saved) => {
-            setPanel({ result: saved })
-            onChange()
-          }}
-        />
-      )}
-      {tested && (
-        <AdminActionForm
-          key={tested}
-          action={{ title: `Send a test to ${tested}`, toWords: () => ['test', 'channel', tested] }}
-          onClose={() => setPanel({})}
-        />
-      )}
-      {result && <pre role="status">{formatApplyResult(result)}</pre>}
-      {objects.length > MAX_LISTED_OBJECTS && (
-        <label>
-          Showing {Math.min(MAX_LISTED_OBJECTS, matching.length)} of {objects.length}. Find by name:{' '}
-          <input type="search" value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
-        </label>
-      )}
-      {objects.length === 0 && <p>There are none.</p>}
-      <ul class="settings-list">
-        {matching.slice(0, MAX_LISTED_OBJECTS).map(([name, stored]) => (
-          <li key={name} class="settings-row">
-            <p>
-              <strong>{name}</strong> <span class="muted">{formatValue(stored)}</span>
-            </p>
-            {what === 'channels' && toButton('Test', name, { tested: name })}
-            {toButton('Edit', name, { edit: { do: 'set', name, stored } })}
-            {!isFixed && toButton('Delete', name, { edit: { do: 'delete', name } })}
-          </li>
-        ))}
-      </ul>
-    </div>
   )
 }

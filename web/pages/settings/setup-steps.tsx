@@ -1,14 +1,15 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { FIXED_BY_HARDEN, mayLockOut } from '../../../src/base/messages/hardening.ts'
-import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
-import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import { mayLockOut } from '../../../src/base/messages/hardening.ts'
+import type { AdminAction, ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
+import { consoleClusterRoute } from '../../../src/console/definitions/routes.ts'
 import type { AgentsResponse } from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
-import { PageLink, StatusBadge } from '../../components/common.tsx'
+import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { usePolling } from '../../lib/api.ts'
-import { listObjects, readField } from './form-model.ts'
+import type { Configuration } from './section-model.ts'
+import { assessSetup, type StepProgress } from './setup-progress.ts'
 import { useSecurityFindings } from './use-security-findings.ts'
 
 const POLL_INTERVAL_MS = 3000
@@ -44,24 +45,35 @@ const HARDEN: AdminAction = {
   isObjection: mayLockOut,
 }
 
+const STATE_MARKS: Readonly<Record<StepProgress['state'], readonly [StatusLevel, string]>> = {
+  done: ['good', 'Done'],
+  impaired: ['warning', 'Needs attention'],
+  open: ['unused', 'Not done'],
+  unknown: ['unknown', 'Not known'],
+}
+
+/** Returns undefined after a failure, so that an outdated result sets no check mark. */
+function useCurrent<T>(path: string): T | undefined {
+  const { data, error } = usePolling<T>(path, POLL_INTERVAL_MS, 5 * POLL_INTERVAL_MS)
+  return error ? undefined : data
+}
+
 interface SetupStepsProps {
-  readonly configuration: Readonly<Record<string, unknown>>
+  readonly configuration: Configuration
   readonly onChange: () => void
+  readonly onAddChannel: (type: string) => void
 }
 
 /** The steps of `netq setup`. */
-export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
+export function SetupSteps({ configuration, onChange, onAddChannel }: SetupStepsProps) {
   const [action, setAction] = useState<AdminAction>()
-  const { data, error } = usePolling<AgentsResponse>(
-    toRestPath('agents'),
-    POLL_INTERVAL_MS,
-    5 * POLL_INTERVAL_MS,
-  )
-  const fresh = error ? undefined : data?.agents.filter(({ status }) => status === 'Fresh').length
   const [revision, setRevision] = useState(0)
+  const agents = useCurrent<AgentsResponse>(toRestPath('agents'))?.agents
+  const cluster = useCurrent<ConsoleClusterStatus>(consoleClusterRoute.path)
   const findings = useSecurityFindings(revision)
+  const steps = assessSetup({ configuration, findings, agents, cluster })
+  const doneCount = Object.values(steps).filter(({ state }) => state === 'done').length
   const isEnrollmentOpen = findings?.includes('open-enrollment') === true
-  const isHardened = findings?.every((code) => !FIXED_BY_HARDEN.includes(code))
   // A server that was never set up begins with the first step.
   useEffect(() => {
     if (isEnrollmentOpen) setAction((open) => open ?? HARDEN)
@@ -75,21 +87,65 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
       {one.title}
     </button>
   )
-  const isSettingOn = (setting: string) => readField(configuration, `settings.${setting}`) === 'on'
+  const toSwitch = (title: string, setting: string, { state }: StepProgress) =>
+    state !== 'done' && toButton({ title, toWords: () => ['set', setting, 'on'] })
   const addNodes: AdminAction = {
     ...(isEnrollmentOpen ? CLOSE_ENROLLMENT_AND_ADD_NODES : ADD_NODES),
-    ...(!isSettingOn('flow-learning') && { offer: LEARN_FLOWS }),
-  }
-  const toSwitch = (setting: string, title: string, text: string) => {
-    const isOn = isSettingOn(setting)
-    return (
-      <Step title={title} text={`${text} Now ${isOn ? 'on' : 'off'}.`}>
-        {!isOn && toButton({ title: `Turn on ${setting}`, toWords: () => ['set', setting, 'on'] })}
-      </Step>
-    )
+    ...(steps.flows.state !== 'done' && { offer: LEARN_FLOWS }),
   }
   return (
-    <div class="settings">
+    <section class="settings-section" aria-label="Setup">
+      <div>
+        <h2>Setup</h2>
+        <p class="muted">
+          {doneCount} of {Object.keys(steps).length} steps are done.
+        </p>
+      </div>
+      <ol class="settings-list">
+        <Step
+          title="Harden"
+          progress={steps.harden}
+          text="Admit only your own nodes, each with TLS and a login."
+        >
+          {steps.harden.state !== 'done' && toButton(HARDEN)}
+        </Step>
+        <Step
+          title="Add nodes"
+          progress={steps.nodes}
+          text={
+            <>
+              <PageLink to="/nodes">Approve waiting nodes</PageLink>, or{' '}
+              <PageLink to="/settings/devices">add devices without an agent</PageLink>.
+            </>
+          }
+        >
+          {toButton(addNodes)}
+        </Step>
+        <Step
+          title="Get notified"
+          progress={steps.channel}
+          text={<PageLink to="/settings/channels">Test a channel, or add one of another type.</PageLink>}
+        >
+          <button type="button" onClick={() => onAddChannel('slack')}>
+            Add a Slack channel
+          </button>
+        </Step>
+        <Step title="Probe" progress={steps.probes} text="Agents ping their gateways and each other.">
+          {toSwitch('Turn on probes', 'probes', steps.probes)}
+        </Step>
+        <Step title="Learn flows" progress={steps.flows} text="Agents report which TCP services are in use.">
+          {toSwitch('Turn on flow learning', 'flow-learning', steps.flows)}
+        </Step>
+        <Step
+          title="Grow to three servers"
+          progress={steps.cluster}
+          text={!cluster?.formed && 'Any one of them can then fail.'}
+        >
+          <PageLink to="/cluster">
+            {steps.cluster.state === 'open' ? 'Form a cluster' : 'View the servers'}
+          </PageLink>
+        </Step>
+      </ol>
       {action && (
         <AdminActionForm
           key={action.title}
@@ -98,43 +154,27 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
           onDone={reload}
         />
       )}
-      <ol class="settings-list">
-        <Step title="1. Harden" text="Admit only your own nodes, each with TLS and a login.">
-          {isHardened ? <StatusBadge level="good">Hardened</StatusBadge> : toButton(HARDEN)}
-        </Step>
-        <Step title="2. Add nodes" text={fresh === undefined ? '' : `${pluralize(fresh, 'node')} reporting.`}>
-          <PageLink to="/settings/devices">Devices without an agent</PageLink>
-          {toButton(addNodes)}
-        </Step>
-        <Step
-          title="3. Add a channel and test it"
-          text={`Alerts go to ${pluralize(listObjects(configuration.channels).length, 'channel')}.`}
-        >
-          <PageLink to="/settings/channels">Add a channel</PageLink>
-        </Step>
-        {toSwitch('probes', '4. Probe', 'Agents ping their gateways and each other.')}
-        {toSwitch('flow-learning', '5. Learn flows', 'Agents report which TCP services are in use.')}
-        <Step title="6. Grow to three servers" text="Any one of them can then fail.">
-          <PageLink to="/cluster">Form a cluster</PageLink>
-        </Step>
-      </ol>
-    </div>
+    </section>
   )
 }
 
-function Step({
-  title,
-  text,
-  children,
-}: {
+interface StepProps {
   readonly title: string
-  readonly text: string
+  readonly progress: StepProgress
+  readonly text: ComponentChildren
   readonly children: ComponentChildren
-}) {
+}
+
+function Step({ title, progress, text, children }: StepProps) {
+  const [level, label] = STATE_MARKS[progress.state]
   return (
-    <li class="settings-row">
+    <li class="settings-row setup-step">
+      <span role="img" aria-label={label} title={label}>
+        <StatusIcon level={level} />
+      </span>
       <p>
-        <strong>{title}</strong> <span class="muted">{text}</span>
+        <strong>{title}</strong> {progress.text && <span>{progress.text} </span>}
+        <span class="muted">{text}</span>
       </p>
       {children}
     </li>

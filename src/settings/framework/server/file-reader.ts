@@ -19,6 +19,7 @@ import {
   SECRET_REFERENCE_PATTERN,
   type SecretSource,
 } from '../configuration.ts'
+import { getErrorField } from '../field-errors.ts'
 import { documentSchema, isList, replaceSecrets, toFields, versionSchema } from './document.ts'
 import { describeRefusal, type PlanContext, refuse, type Section } from './section.ts'
 import { SECTIONS } from './sections.ts'
@@ -116,20 +117,31 @@ export class ConfigurationReader {
         const valid = await this.readObject(section, name, value, context)
         if (valid !== undefined) objects.set(name, valid)
       } catch (error) {
-        this.report(section, name, describeRefusal(error))
+        this.report(section, name, describeRefusal(error), getErrorField(error))
       }
     }
     return objects
   }
 
-  report({ key }: Section, name: string, problem: string, inner: readonly PropertyKey[] = []): void {
+  /**
+   * @param field where a form shows the problem
+   * @param inner the keys that lead from the object to the line of the mistake
+   */
+  report(
+    { key }: Section,
+    name: string,
+    problem: string,
+    field: string | undefined = /^`([\w-]+)`/.exec(problem)?.[1],
+    inner: readonly PropertyKey[] = [],
+  ): void {
     if (this.issues.length >= MAX_REPORTED_ISSUES) return
     const subject = `${key} ${truncatePrintable(name)}`.trim()
     const { path } = this.listed.get(`${key} ${name}`) ?? {}
+    const isEdited = this.request.what === key && this.request.name === name
     this.issues.push(
       this.request.text !== undefined && (path || name === '')
         ? createConfigIssue(this.file, [key, ...(path ?? []), ...inner], `${subject}: ${problem}`)
-        : { path: subject, message: problem },
+        : { path: subject, message: problem, ...(isEdited && field !== undefined && { field }) },
     )
   }
 
@@ -147,11 +159,14 @@ export class ConfigurationReader {
     const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined
     const describeKey = (path: PropertyKey[]) => describeUnknownKey({ ...issue, path }, key!, this.file)
     if (key !== undefined && issue.path.length > 0)
-      this.report(section, name, describeKey([...this.locate(section, name), ...inner]), [...inner, key])
+      this.report(section, name, describeKey([...this.locate(section, name), ...inner]), undefined, [
+        ...inner,
+        key,
+      ])
     // Here the name itself is the unknown key, and may be the rest of the secret before it.
     else if (key !== undefined && section.isSecret)
-      this.report(section, '', describeKey([section.key]), [key])
-    else this.report(section, name, describeIssue(issue, section), inner)
+      this.report(section, '', describeKey([section.key]), undefined, [key])
+    else this.report(section, name, describeIssue(issue, section), findIssueField(issue), inner)
   }
 
   private warn(section: Section, name: string, key: string, doubt: string): void {
@@ -205,6 +220,11 @@ export class ConfigurationReader {
 function hasTooManyKeys(text: string): boolean {
   const keyEnds = text.matchAll(/:\s|":/g)
   return !keyEnds.drop(MAX_KEYS).next().done
+}
+
+function findIssueField({ code, path }: z.core.$ZodIssue): string | undefined {
+  if (code === 'invalid_key' && path.length === 1) return 'name'
+  return path.length > 1 ? path.slice(1).map(String).join('.') : undefined
 }
 
 function describeIssue(issue: z.core.$ZodIssue, { schema }: Section): string {

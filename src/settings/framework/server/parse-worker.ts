@@ -36,7 +36,11 @@ export async function parseUpload<K extends UploadKind>(
 
 export function rejectMistakes(error: unknown): never {
   if (!(error instanceof ConfigError)) throw error
-  throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
+  const fields = error.issues.flatMap(({ field, message }) =>
+    field === undefined ? [] : { field, problem: message },
+  )
+  const facts = { mistakes: error.lines, ...(fields.length > 0 && { fields }) }
+  throw new ApiError(apiErrors.create('mistakes', facts), { cause: error })
 }
 
 /**

@@ -58,7 +58,7 @@ export async function planConfiguration(
     }
     const expired = [...stored.keys()].filter((one) => section.hasExpired?.(stored.get(one), inputs.now))
     if (request.do === 'add' && stored.has(name) && !expired.includes(name))
-      reader.report(section, name, 'this name is taken')
+      reader.report(section, name, 'this name is taken', 'name')
     if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
     section.complete?.(objects, stored)
     const { maxObjects = Infinity, builtInCount = 0 } = section
@@ -77,7 +77,7 @@ export async function planConfiguration(
   }
   reader.requireValid()
   for (const section of SECTIONS) {
-    for (const [name, problem] of section.listProblems?.(context) ?? []) reader.report(section, name, problem)
+    for (const problem of section.listProblems?.(context) ?? []) reader.report(section, ...problem)
     for (const name of listRedirected(section, context))
       reader.report(section, name, 'its address, proxy or protocol changes, so give all of its secrets again')
   }

@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import { requireValidSelector } from '../../labels/selectors.ts'
+import { validateField } from '../field-errors.ts'
 import type {
   NamedSettingDefinition,
   NamedSettingRecord,
@@ -55,6 +56,8 @@ export async function deleteRecord(
 interface RecordSectionParts<T extends NamedSettingRecord, Entry>
   extends Pick<Section<Entry>, 'summary' | 'findMistake' | 'listWarnings' | 'hasExpired'> {
   readonly entrySchema: z.ZodType<Entry>
+  /** The field that has the setting's host patterns. */
+  readonly hostsField?: string
   toEntry(record: T): Entry
   /** Validates an entry as the command that adds a record does. */
   toRecord(entry: Entry, base: NamedSettingRecord): T
@@ -63,11 +66,12 @@ interface RecordSectionParts<T extends NamedSettingRecord, Entry>
 /** Declares the section of a named setting. No API token has a right over those. */
 export function defineRecordSection<T extends NamedSettingRecord, Entry>(
   setting: NamedSettingDefinition<T>,
-  { entrySchema, toEntry, toRecord, ...parts }: RecordSectionParts<T, Entry>,
+  { entrySchema, hostsField = '', toEntry, toRecord, ...parts }: RecordSectionParts<T, Entry>,
 ): Section<Entry> {
   const build = (entry: Entry, name: string, { now, by }: PlanContext): T => {
     const record = toRecord(entry, { name, created: now, by })
-    for (const pattern of setting.listHostPatterns?.(record) ?? []) requireValidSelector(pattern)
+    for (const pattern of setting.listHostPatterns?.(record) ?? [])
+      validateField(hostsField, () => requireValidSelector(pattern))
     return record
   }
   const section: Section<Entry> = {

@@ -3,6 +3,7 @@ import { ApiError } from '../../../base/messages/errors.ts'
 import type { MasterForwardDeps, SettingView } from '../../../cluster/api/core/forward-to-master.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import type { FunctionCall } from '../configuration-edit.ts'
+import { withField } from '../field-errors.ts'
 import type { ScalarSettingName } from '../scalar-settings.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../setting-writes.ts'
 
@@ -38,7 +39,7 @@ export interface PlanContext extends Omit<PlanInputs, 'stored'> {
 }
 
 /** A mistake in one object, as a lowercase clause. */
-export type Problem = readonly [name: string, problem: string]
+export type Problem = readonly [name: string, problem: string, field?: string]
 
 /**
  * Declares one kind of object. Its part of `netq export`, `netq apply`, the JSON Schema, the REST API and
@@ -97,8 +98,9 @@ export class EditConflictError extends ApiError {}
 
 class InvalidObjectError extends Error {}
 
-export function refuse(problem: string): never {
-  throw new InvalidObjectError(problem)
+/** @param field where a form shows the problem. By default, at a key in backticks with which it begins */
+export function refuse(problem: string, field?: string): never {
+  throw withField(new InvalidObjectError(problem), field)
 }
 
 /** Returns why a section, or a check that it shares with a command, has refused. Rethrows other errors. */

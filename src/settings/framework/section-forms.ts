@@ -1,0 +1,14 @@
+import { settingForms } from '../generated/section-forms.ts'
+import { SCALAR_SETTINGS } from './scalar-settings.ts'
+import type { SectionForm } from './section-form.ts'
+
+const scalarForm: SectionForm = {
+  key: 'settings',
+  group: 'general',
+  title: 'Monitoring and alerts',
+  describeFields: () =>
+    Object.fromEntries(SCALAR_SETTINGS.flatMap(({ name, form }) => (form ? [[name, form]] : []))),
+}
+
+/** In the order of their directories in index.ts, and of their declarations. */
+export const SECTION_FORMS: readonly SectionForm[] = [scalarForm, ...settingForms]
