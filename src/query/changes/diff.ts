@@ -5,10 +5,11 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../base/text/parse/time.ts'
-import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
+import { forEachDifference, forEachHost, type HistoryRange } from '../../history/read/change-scan.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { NewestChangesBuffer } from '../../history/read/newest-changes-buffer.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { buildLossWarnings, buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table } from '../../tables/core/table.ts'
@@ -24,6 +25,7 @@ import {
 } from '../core/handler.ts'
 import {
   booleanSchema,
+  createArraySchema,
   nullableTimestampSchema,
   numberSchema,
   stringSchema,
@@ -41,6 +43,7 @@ import {
   readStaleAgentWarnings,
   toRangeMessageDetails,
 } from './history-range-scan.ts'
+import { FIRST_REPORT_MS } from './key-changes.ts'
 import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './show-changes.ts'
 import { toDbStateLabel } from './table-changes.ts'
 
@@ -79,6 +82,11 @@ const DIFF_SCHEMA = {
     to: timestampSchema,
     complete: { ...booleanSchema, description: 'false if some data could not be compared; see `notes`' },
     tables: createListSchema(countsSchema, COUNT_COLUMNS),
+    newNodes: {
+      ...createArraySchema(stringSchema),
+      description:
+        'with `skip-first-reports`: the nodes that are compared from a minute after they first reported',
+    },
   },
 }
 
@@ -104,8 +112,11 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   let foldedCount = 0
   let measurementCount = 0
   const names = tables.map(({ name }) => name)
+  const starts =
+    params.args['skip-first-reports'] === true ? findLateStarts(available.file, hosts, range) : undefined
+  const toRange = (host: string) => ({ ...range, from: starts?.get(host) ?? range.from })
   const isComplete = await forEachHost(hosts, performance.now() + CHANGE_SCAN_TIMEOUT_MS, (host) =>
-    forEachDifference(available.file, host, names, range, (transition) => {
+    forEachDifference(available.file, host, names, toRange(host), (transition) => {
       const change = parseTransition(transition)
       if (!change) missing.record(host, 'no-row')
       if (!change) return
@@ -162,6 +173,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
     to: range.to / 1000,
     complete: isCertain,
     tables: tableCounts,
+    newNodes: [...(starts?.keys() ?? [])],
     differences: changes.map(toDifferenceJson),
     truncatedResult: isTruncated,
   }
@@ -178,6 +190,17 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
     }
   if (hosts.length === 0) return { text: 'Nothing was compared.\n', warnings, exit }
   return { text: `No differences${isCertain ? '' : ' in the available data'}.\n`, warnings, exit }
+}
+
+/** Returns when each node that is new to netq had reported all its rows, which would all count as added. */
+function findLateStarts({ agents }: HistoryDb, hosts: readonly string[], { from, to }: HistoryRange) {
+  const starts = new Map<string, number>()
+  for (const host of hosts) {
+    const firstSeen = agents.readFirstSeen(host)
+    if (firstSeen !== undefined && firstSeen + FIRST_REPORT_MS > from && firstSeen <= to)
+      starts.set(host, Math.min(firstSeen + FIRST_REPORT_MS, to))
+  }
+  return starts
 }
 
 /** Ends the range now if it has no end, or if the word in its place is a hostname, as in `diff 5m leaf01`. */

@@ -21,7 +21,7 @@ const EDIT_LAYERS: readonly Layer[] = ['configuration', 'admin state']
 const MEMBERSHIP_TABLES = ['services', 'lldp', 'bgp', 'ospf', 'isis', 'rip', 'bfd', 'clag']
 const GROUP_WINDOW_MS = 10_000
 /** A new agent has reported all its tables by then. */
-const FIRST_REPORT_MS = 60_000
+export const FIRST_REPORT_MS = 60_000
 /** Most of that report arrives at once. Decoding it would take seconds in a new network of 1,000 nodes. */
 const FIRST_SYNC_MS = 5000
 const MAX_GROUPS = 50

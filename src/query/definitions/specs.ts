@@ -187,7 +187,7 @@ export const builtinQueries = withNames({
   diff: {
     usage: `diff <text-time> [<text-endtime>] ${DIFF_OPTIONS}`,
     // Released OpenAPI documents require both times.
-    restUsage: `diff <text-time> <text-endtime> ${DIFF_OPTIONS}`,
+    restUsage: `diff <text-time> <text-endtime> [skip-first-reports] ${DIFF_OPTIONS}`,
     summary: 'Compare the network state at two times, or one time with now; exits with 1 if they differ',
     queryClass: 'past',
   },

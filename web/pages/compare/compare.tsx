@@ -1,5 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
 import { formatDuration } from '../../../src/base/text/format/duration.ts'
+import { formatNames } from '../../../src/base/text/format/names.ts'
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
@@ -30,11 +31,18 @@ function getDefaultFrom(to: string): string {
 export function CompareTimesPage() {
   const { path, search, around } = useLocation()
   const zone = useTimeZone()
-  const { hostname = '', table = '', sort = '' } = Object.fromEntries(search)
+  const { hostname = '', table = '', sort = '', first = '' } = Object.fromEntries(search)
   const to = search.get('to') || (around ?? 'now')
   const from = search.get('from') || getDefaultFrom(to)
-  const { data, error, loading, adjusted, unlistedTables } = useComparison({ from, to, hostname, table })
-  const toUrl = (overrides: UrlParams) => buildUrl(path, { from, to, hostname, table, sort, ...overrides })
+  const { data, error, loading, historyStart, unlistedTables } = useComparison({
+    from,
+    to,
+    hostname,
+    table,
+    first,
+  })
+  const toUrl = (overrides: UrlParams) =>
+    buildUrl(path, { from, to, hostname, table, sort, first, ...overrides })
   const format = (time: number) => formatAbsoluteTime(time, zone)
   return (
     <section class="compare" aria-busy={loading}>
@@ -44,7 +52,7 @@ export function CompareTimesPage() {
       </div>
       <CompareForm
         key={search.toString()}
-        from={adjusted ? formatIsoSeconds(adjusted.from) : from}
+        from={historyStart === undefined ? from : formatIsoSeconds(historyStart)}
         to={to}
         hostname={hostname}
         onSubmit={(params) => navigate(toUrl(params))}
@@ -56,12 +64,15 @@ export function CompareTimesPage() {
           <p class="remarks">
             From {format(data.from * 1000)} to {format(data.to * 1000)} (
             {formatDuration((data.to - data.from) * 1000)}).{' '}
-            {adjusted &&
-              (adjusted.from === adjusted.historyStart
-                ? 'This is as far back as history reaches.'
-                : 'This is as far back as history reaches, after a minute for the first reports of the agents.')}
+            {historyStart !== undefined && 'This is as far back as history reaches.'}
             {around !== undefined && to !== around && ' The selected time does not apply to this range.'}
           </p>
+          {data.newNodes.length > 0 && (
+            <p class="remarks">
+              {formatNames(data.newNodes, 3)} began to report in this range. What a node reported in its first
+              minute is left out. <PageLink to={toUrl({ first: 'true' })}>Include first reports</PageLink>
+            </p>
+          )}
           <WarningBanner messages={getResponseWarnings(data)} />
           {(data.tables.length > 1 || table !== '') && (
             <ul class="compare-tables" aria-label="Tables">

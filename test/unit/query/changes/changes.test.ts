@@ -253,6 +253,25 @@ describe('netq diff', () => {
     args: { 'text-time': start, 'text-endtime': end, ...args },
   })
 
+  it('compares a new node from a minute after its first report, if asked to', async () => {
+    const history = createFixture()
+    history.add(NOW - 10 * MINUTE, 'leaf09', { link: port('up') })
+    history.add(NOW - 5 * MINUTE, 'leaf09', { link: port('down') })
+    history.add(NOW - MINUTE / 2, 'leaf10', { link: port('up') })
+    const read = async (args = {}) => {
+      const { differences, newNodes } = JSON.parse(
+        (await history.query(diff('1h', 'now', { json: true, ...args }))).body,
+      )
+      return [newNodes, differences.map(({ hostname, dbState }) => `${hostname} ${dbState}`)]
+    }
+    const [none, all] = await read()
+    expect([none, all]).toEqual([[], expect.arrayContaining(['leaf09 Add', 'leaf10 Add'])])
+    expect(await read({ 'skip-first-reports': true })).toEqual([
+      ['leaf09', 'leaf10'],
+      all.filter((text) => text !== 'leaf10 Add').map((text) => text.replace('leaf09 Add', 'leaf09 Update')),
+    ])
+  })
+
   it('lists the differences by table, ignoring changes that were reverted', async () => {
     const history = createFixture()
     history.add(NOW - 2 * MINUTE, 'leaf01', { link: port('up') })
