@@ -1,20 +1,13 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import { formatAge } from '../src/base/text/format/duration.ts'
 import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/console/definitions/console-api.ts'
 import { consoleSessionRoute } from '../src/console/definitions/routes.ts'
 import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
 import { Header } from './components/header.tsx'
 import { TimeScope } from './components/time-scope.tsx'
-import {
-  type FetchError,
-  fetchConsoleJson,
-  getOldestDataAgeMs,
-  SessionContext,
-  setLogoutHandler,
-} from './lib/api.ts'
+import { type FetchError, fetchConsoleJson, SessionContext, setLogoutHandler } from './lib/api.ts'
 import { useQueryCatalog } from './lib/query-catalog.ts'
-import { navigate, useLocation } from './lib/router.ts'
+import { useLocation } from './lib/router.ts'
 import { findPage, type PageEntry, type Section } from './lib/sections.ts'
 import { finishSso } from './lib/sso.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
@@ -57,8 +50,6 @@ const TablesPage = withQueryCatalog(defer('NetworkTablesPage'))
 
 interface ConsolePage extends PageEntry {
   readonly Page: FunctionComponent
-  /** The page polls for updates. */
-  readonly isLive?: boolean
 }
 
 /** Each question opens its first page. An unknown path shows the very first page. */
@@ -66,15 +57,15 @@ const SECTIONS: readonly Section<ConsolePage>[] = [
   {
     question: 'Is it healthy?',
     pages: [
-      { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
+      { path: '/overview', title: 'Overview', Page: OverviewPage },
       { path: '/validation', title: 'Validation', Page: withQueryCatalog(defer('ValidationPage')) },
-      { path: '/sites', title: 'Sites', Page: defer('SitesPage'), isLive: true, needsSites: true },
+      { path: '/sites', title: 'Sites', Page: defer('SitesPage'), needsSites: true },
     ],
   },
   {
     question: 'What is wrong?',
     pages: [
-      { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
+      { path: '/alerts', title: 'Alerts', Page: AlertsPage },
       { path: '/outages', title: 'Outages', Page: defer('OutagesPage') },
     ],
   },
@@ -82,13 +73,12 @@ const SECTIONS: readonly Section<ConsolePage>[] = [
     question: 'What is there?',
     pages: [
       { path: '/nodes', title: 'Nodes', Page: TablesPage },
-      { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },
+      { path: '/topology', title: 'Topology', Page: defer('TopologyPage') },
       { path: '/network', title: 'Tables', Page: TablesPage },
       {
         path: '/node',
         title: 'Node',
         Page: withQueryCatalog(defer('NodePage')),
-        isLive: true,
         isHidden: true,
       },
       { path: '/impact', title: 'Impact', Page: defer('ImpactPage'), isHidden: true },
@@ -107,14 +97,14 @@ const SECTIONS: readonly Section<ConsolePage>[] = [
     pages: [
       { path: '/events', title: 'Events', Page: defer('EventsPage') },
       { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
-      { path: '/changes', title: 'Planned changes', Page: defer('ChangesPage'), isLive: true },
+      { path: '/changes', title: 'Planned changes', Page: defer('ChangesPage') },
     ],
   },
   {
     question: 'How is it set up?',
     pages: [
       { path: '/settings', title: 'Settings', Page: defer('SettingsPage') },
-      { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
+      { path: '/cluster', title: 'Cluster', Page: ClusterPage },
       { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
     ],
   },
@@ -182,35 +172,10 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
         <TimeScope>
           <main>
             <PageBoundary key={activePage.path} page={activePage} />
-            {!activePage.isLive && <RefreshButton />}
           </main>
         </TimeScope>
       </LiveAlertsProvider>
     </SessionContext.Provider>
-  )
-}
-
-/** Older data is marked with its age, so that it is not mistaken for the current state. */
-const STALE_AFTER_MS = 15_000
-
-/** Shows the age of stale data, and reloads it on click. */
-function RefreshButton() {
-  const { around } = useLocation()
-  const [ageMs, setAgeMs] = useState(0)
-  useEffect(() => {
-    const timer = setInterval(() => setAgeMs(getOldestDataAgeMs() ?? 0), 1000)
-    return () => clearInterval(timer)
-  }, [])
-  // Historical data does not go stale.
-  if (around !== undefined || ageMs < STALE_AFTER_MS) return null
-  const refresh = () => {
-    setAgeMs(0)
-    navigate(location.pathname + location.search)
-  }
-  return (
-    <button type="button" class="refresh" onClick={refresh}>
-      Updated {formatAge(ageMs)} ago: Refresh
-    </button>
   )
 }
 

@@ -1,3 +1,4 @@
+import { useMemo } from 'preact/hooks'
 import { pluralize } from '../../src/base/text/format/plurals-and-periods.ts'
 import { type ApiAlert, isOutdated } from '../../src/detect/definitions/alerts/api-alerts.ts'
 import { type AlertSubject, findExplainingAlerts } from '../lib/alert-subjects.ts'
@@ -14,7 +15,10 @@ const MAX_OPEN_ALERTS = 3
  */
 export function ExplainingAlerts({ subjects }: { readonly subjects: readonly AlertSubject[] }) {
   const poll = useAlerts()
-  const alerts = findExplainingAlerts(poll.data?.alerts ?? [], ...subjects)
+  const alerts = useMemo(
+    () => findExplainingAlerts(poll.data?.alerts ?? [], ...subjects),
+    [poll.data, subjects],
+  )
   const doubt = subjects.length > 0 && isOutdated(poll) && (
     <p class="muted" role="status">
       {poll.data ? 'The alerts may be out of date.' : 'The alerts could not be read.'}

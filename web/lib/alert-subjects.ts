@@ -63,6 +63,20 @@ function explains(alert: ApiAlert, subject: AlertSubject): boolean {
   }
 }
 
+/** Returns true if a node or an address among the subjects has lost all packets to or from some other. */
+export function isCutOff(alerts: readonly ApiAlert[], subjects: readonly AlertSubject[]): boolean {
+  const ends = subjects.flatMap((one): AlertSubject[] =>
+    one.kind === 'node'
+      ? [{ kind: 'address', hostnames: [one.hostname] }]
+      : one.kind === 'address'
+        ? [one]
+        : [],
+  )
+  return findExplainingAlerts(alerts, ...ends).some(({ losses = [] }) =>
+    losses.some(({ partial, protocol }) => !partial && protocol === null),
+  )
+}
+
 /** Returns the node to repair: that of the probable cause, or else that of the failed object. */
 export const getCulprit = ({ cause, hostname }: ApiAlert): string => cause?.hostname ?? hostname
 

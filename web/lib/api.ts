@@ -6,6 +6,7 @@ import { getElapsedMs } from './elapsed-time.ts'
 import { queueIfHistorical } from './history-queue.ts'
 import { useLocation } from './router.ts'
 import { syncServerClock } from './server-clock.ts'
+import { endsNow, getUpdateDelayMs } from './update-pace.ts'
 
 const NO_SESSION: ConsoleSession = { user: '', administers: false, role: 'reader', server: '', version: '' }
 
@@ -42,17 +43,23 @@ export const setLogoutHandler = (handler: typeof onLoggedOut) => {
 }
 
 /** Fetches JSON from this server. Throws FetchError. */
-export function fetchConsoleJson<T>(
+export async function fetchConsoleJson<T>(
   path: string,
   init: RequestInit = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
 ): Promise<T> {
+  return (await fetchMeasured<T>(path, init, timeoutMs)).data
+}
+
+function fetchMeasured<T>(path: string, init: RequestInit, timeoutMs: number) {
   return queueIfHistorical(path, async () => {
     const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(timeoutMs) })
-    const data = await response.json().catch(() => undefined)
-    if (data === undefined)
+    try {
+      const text = await response.text()
+      return { data: JSON.parse(text) as T, chars: text.length }
+    } catch {
       throw new FetchError(response.status, `${location.host} returned an invalid response.`)
-    return data as T
+    }
   })
 }
 
@@ -80,45 +87,134 @@ export async function fetchOrThrow(path: string, init: RequestInit): Promise<Res
 export interface FetchState<T> {
   readonly data?: T
   readonly error?: FetchError
-  /** A request is in flight; `data` may hold the previous response. */
+  /** The user waits for a request; `data` may hold the previous response. False during an update. */
   readonly loading: boolean
+  /** Set if `data` is kept current. It then outlasts an `error`. `lastAt` is by `getElapsedMs`. */
+  readonly updates?: { readonly lastAt: number; runNow(): void }
 }
 
-/** The request time of each non-polling fetch on the current page. */
-const activeFetches = new Set<{ readonly at: number }>()
+export type JsonFetcher = <T>(path: string) => Promise<T>
 
-/** Returns undefined if the page has no such fetch. */
-export const getOldestDataAgeMs = () =>
-  activeFetches.size === 0 ? undefined : getElapsedMs() - Math.min(...[...activeFetches].map(({ at }) => at))
+export interface LoadOptions<T> {
+  /** Change it to load again, with the data still shown. */
+  readonly refreshKey?: number | string | undefined
+  /** Returns true if the result may change. Unless a time is selected, it is then kept current. */
+  readonly isLive?: (data: T | undefined) => boolean
+}
 
 /**
- * Fetches a URL whenever it changes or the user navigates to the page again. Does nothing if `path` is
+ * Loads data whenever `key` changes or the user navigates to the page again. Does nothing if `key` is
  * undefined.
- * @param refreshKey change it to force a new fetch
+ * @param load its fetcher measures what an update costs, and fails once the result is no longer wanted
  */
-export function useFetch<T>(path: string | undefined, refreshKey = 0): FetchState<T> {
-  const [state, setState] = useState<FetchState<T> & Partial<Record<'key' | 'path', string | undefined>>>({
-    loading: true,
-  })
-  const { visit } = useLocation()
-  const requestKey = path && `${visit} ${path}`
+export function useLoad<T>(
+  key: string | undefined,
+  load: (fetchJson: JsonFetcher) => Promise<T>,
+  { refreshKey, isLive }: LoadOptions<T> = {},
+): FetchState<T> {
+  const { visit, around } = useLocation()
+  const [last, setLast] = useState<{ key: string; visit: number; state: FetchState<T> }>()
   useEffect(() => {
-    if (path === undefined) return
-    const entry = { at: getElapsedMs() }
-    activeFetches.add(entry)
-    const update = (result: FetchState<T>) =>
-      activeFetches.has(entry) && setState({ ...result, key: requestKey, path })
-    fetchConsoleJson<T>(path).then(
-      (data) => update({ data, loading: false }),
-      (error: FetchError) => update({ error, loading: false }),
+    if (key === undefined) return
+    const loader = new DataLoader(
+      load,
+      (data) => around === undefined && isLive?.(data) === true,
+      (state) => setLast({ key, visit, state }),
     )
-    return () => {
-      activeFetches.delete(entry)
-    }
-  }, [requestKey, refreshKey])
-  if (state.key === requestKey) return state
+    loader.start(last?.key === key ? last.state : undefined)
+    return () => loader.stop()
+  }, [key, visit, refreshKey])
   // Keep showing the previous data while reloading, but never data for another node or time.
-  return { ...(state.path === path ? state : {}), loading: path !== undefined }
+  if (!last || last.key !== key) return { loading: key !== undefined }
+  // The page's error boundary reports a bug.
+  if (last.state.error && !(last.state.error instanceof FetchError)) throw last.state.error
+  return last.visit === visit ? last.state : { ...last.state, loading: true }
+}
+
+/** Fetches a URL once per visit. */
+export const useFetch = <T>(path: string | undefined, refreshKey?: number): FetchState<T> =>
+  useLoad(path, (fetchJson) => fetchJson<T>(path!), { refreshKey })
+
+/** Like `useFetch`, but keeps a result of the present current. Pair it with `UpdateStatus`. */
+export const useLiveFetch = <T>(path: string | undefined, options: LoadOptions<T> = {}): FetchState<T> =>
+  useLoad(path, (fetchJson) => fetchJson<T>(path!), { isLive: () => endsNow(path!), ...options })
+
+/** Runs a load, and repeats it at the pace that its cost allows while the tab is visible. */
+class DataLoader<T> {
+  private readonly load: (fetchJson: JsonFetcher) => Promise<T>
+  private readonly isLive: (data: T | undefined) => boolean
+  private readonly onState: (state: FetchState<T>) => void
+  private state: FetchState<T> = { loading: true }
+  private ticker: number | undefined
+  private isRunning = false
+  private isStopped = false
+
+  constructor(
+    load: DataLoader<T>['load'],
+    isLive: DataLoader<T>['isLive'],
+    onState: DataLoader<T>['onState'],
+  ) {
+    this.load = load
+    this.isLive = isLive
+    this.onState = onState
+  }
+
+  /** @param previous what the page already shows */
+  start(previous: FetchState<T> | undefined): void {
+    if (previous) this.state = previous
+    this.run()
+  }
+
+  stop(): void {
+    this.isStopped = true
+    clearInterval(this.ticker)
+  }
+
+  private async run(): Promise<void> {
+    if (this.isRunning || this.isStopped) return
+    this.isRunning = true
+    const startedAt = getElapsedMs()
+    const cost = { paths: [] as string[], chars: 0 }
+    const fetchJson: JsonFetcher = async <R>(path: string) => {
+      if (this.isStopped) throw new FetchError(0, 'The request was canceled.')
+      cost.paths.push(path)
+      const { data, chars } = await fetchMeasured<R>(path, {}, DEFAULT_TIMEOUT_MS)
+      cost.chars += chars
+      return data
+    }
+    const state = await this.load(fetchJson).then(
+      (data) => this.toLoaded(data),
+      (error: FetchError) => this.toFailed(error),
+    )
+    this.isRunning = false
+    if (this.isStopped) return
+    this.state = state
+    this.onState(state)
+    this.schedule(getUpdateDelayMs({ ...cost, durationMs: getElapsedMs() - startedAt }))
+  }
+
+  private toLoaded(data: T): FetchState<T> {
+    const updates = { lastAt: getElapsedMs(), runNow: () => void this.run() }
+    return { data, loading: false, ...(this.isLive(data) && { updates }) }
+  }
+
+  private toFailed(error: FetchError): FetchState<T> {
+    const { updates } = this.state
+    if (!updates) return { error, loading: false }
+    return { ...this.state, error, updates: { ...updates, runNow: () => void this.run() } }
+  }
+
+  private schedule(delayMs: number): void {
+    const { data, error } = this.state
+    clearInterval(this.ticker)
+    // Repeating an invalid request does not help.
+    if (!this.isLive(data) || (error?.status === 400 && !data)) return
+    const dueAt = getElapsedMs() + delayMs
+    // A single timer would stand still while a laptop sleeps.
+    this.ticker = window.setInterval(() => {
+      if (!document.hidden && getElapsedMs() >= dueAt) this.run()
+    }, 1000)
+  }
 }
 
 export interface PollState<T> {

@@ -1,5 +1,5 @@
 import type { RefObject } from 'preact'
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { RowHeights, type RowWindow } from './table/layout.ts'
 
 interface RenderedRows extends RowWindow {
@@ -19,7 +19,12 @@ export function useRowWindow(
   count: number,
   order: string,
 ): RenderedRows {
-  const heights = useMemo(() => new RowHeights(count), [count, order])
+  const last = useRef<{ order: string; heights: RowHeights }>(undefined)
+  const heights = useMemo(
+    () => new RowHeights(count, last.current?.order === order ? last.current.heights : undefined),
+    [count, order],
+  )
+  last.current = { order, heights }
   const [wanted, setWanted] = useState(() => heights.findWindow(0, innerHeight))
   const onScroll = () => {
     const next = heights.findWindow(container.current!.scrollTop, innerHeight)

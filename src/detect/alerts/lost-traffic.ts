@@ -70,10 +70,10 @@ function mergeEnds(losses: readonly LostTraffic[], end: 'from' | 'to'): LostTraf
   )
 }
 
-/** Gives up the prefixes and the exact pairs of a fault that has too many, but none of its ends. */
+/** Gives up the exact pairs of a fault that has too many, but none of its ends. */
 function generalize(losses: readonly LostTraffic[]): LostTraffic[] {
   const plain = losses.map(({ prefix, ...loss }) =>
-    prefix === undefined || loss.to?.length !== 0 ? loss : { ...loss, to: [prefix] },
+    prefix === undefined || !loss.to ? loss : { ...loss, to: [...loss.to, prefix] },
   )
   const groups = Map.groupBy(plain, (loss) => JSON.stringify({ ...loss, from: !loss.from, to: !loss.to }))
   return [...groups.values()].map((group) =>

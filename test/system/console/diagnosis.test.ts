@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { createEvaluation } from '../../support/api-alerts.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { RecordedNetwork } from '../../support/history/recorded-network.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
@@ -160,15 +161,19 @@ it('shows a test without items as not applicable if its check has a verdict', as
   expect(await test.innerText()).toBe('VLAN interface: not applicable\nnothing to check')
 })
 
-it('lists the continuous results, marked as such, until all checks have run', async () => {
+it('lists the continuous results until all checks have run, and then follows them', async () => {
   const page = await createPage()
-  const checks = [{ check: 'bgp', verdict: 'failed', judged: 99, failed: 9, unknown: 0 }]
+  let result = { check: 'bgp', verdict: 'failed', judged: 99, failed: 9, unknown: 0, time: 0 }
   // A fake response, because the synthetic console evaluates no alerts.
-  await page.route('**/alerts?count=true', (route) =>
-    route.fulfill({ json: { evaluation: { current: true, checks } } }),
+  await page.route('**/alerts?all=true', (route) =>
+    route.fulfill({ json: { alerts: [], evaluation: createEvaluation({ checks: [result] }) } }),
   )
   const { promise: released, resolve: release } = Promise.withResolvers<void>()
-  await page.route('**/check-all', (route) => released.then(() => route.continue()))
+  let runCount = 0
+  await page.route('**/check-all', (route) => {
+    runCount++
+    return released.then(() => route.continue())
+  })
   await page.goto('/validation')
   await page.getByRole('link', { name: /^bgp .* 99 checked, 9 failed/ }).waitFor()
   const mark = page.getByText(/latest results of the continuous checks/)
@@ -176,4 +181,60 @@ it('lists the continuous results, marked as such, until all checks have run', as
   release()
   await page.getByRole('link', { name: /^bgp .* checked, 2 failed/ }).waitFor()
   expect(await mark.count()).toBe(0)
+
+  result = { ...result, verdict: 'passed', failed: 0, time: (NOW + HOUR) / 1000 }
+  await page.clock.fastForward('01:00:00')
+  await page.getByRole('link', { name: /^bgp .* passed 99 checked$/ }).waitFor()
+  expect(runCount).toBe(1)
+})
+
+it('leads a failed trace and a search with the alert that was open at the selected time', async () => {
+  const since = NOW - 600 * SECOND
+  const alert = {
+    state: 'firing',
+    severity: 'CRITICAL',
+    hostname: 'leaf02',
+    since,
+    firedAt: since,
+    conditions: [],
+  }
+  const record = (id: string, fields: object) =>
+    synthetic.fixture.observe(since, 'cluster', 'cluster', `alert ${id}`, {
+      ...alert,
+      id,
+      ...fields,
+    } as never)
+  record('1', {
+    summary: 'the route to 10.0.0.12/32 is missing',
+    cause: { hostname: 'leaf02', text: 'config frr: removed: network 10.0.0.12/32', time: since },
+    affected: ['server02'],
+    losses: [{ from: ['server01'], to: ['server02'] }],
+  })
+  record('2', { hostname: 'spine01', summary: 'spine01 has lost a fan' })
+  const page = await createPage()
+  await page.goto('/trace')
+  await page.locator('[name=from]:focus').fill('server01')
+  await page.getByLabel('Destination').fill('172.16.10.102')
+  await page.getByRole('button', { name: 'Trace' }).click()
+  const related = page.getByRole('region', { name: 'Related alerts' })
+  const cause = related.getByText('removed: network 10.0.0.12/32')
+  await page.getByText('The probable cause is on leaf02.').waitFor()
+  expect(await related.getByRole('link').evaluateAll((all) => all.map((one) => one.pathname))).toEqual([
+    '/alerts/1',
+  ])
+  for (const viewport of VIEWPORTS) {
+    await page.setViewportSize(viewport)
+    const { y, height } = (await cause.boundingBox())!
+    expect(y + height).toBeLessThan(viewport.height)
+  }
+  expect(await findA11yViolations(page)).toEqual([])
+
+  await page.goto('/search?q=server02&around=5m')
+  await cause.waitFor()
+  await page.getByText('It is cut off').waitFor()
+  const pastAlerts = page.waitForResponse(/alerts.*around=15m/)
+  await page.goto('/search?q=server02&around=15m')
+  await pastAlerts
+  await page.getByRole('heading', { name: /^server02 is cabled/ }).waitFor()
+  expect(await related.count()).toBe(0)
 })

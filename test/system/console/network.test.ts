@@ -108,6 +108,8 @@ it.each(['/topology?around=30m', '/node?hostname=leaf01&around=30m'])(
       if (response.status() >= 400) problems.push(response.json())
     })
     await page.goto(path, { waitUntil: 'networkidle' })
+    // A later response could not be read once the page has closed.
+    page.removeAllListeners('response')
     expect((await Promise.all(problems)).filter(({ code }) => code === 'busy')).toEqual([])
     await page.getByText('Showing the past: 2026-11-23 14:30:00 UTC').first().waitFor()
   },
@@ -234,7 +236,7 @@ it('qualifies "no differences" if a host was unresponsive', async () => {
   await page.getByText('No differences.').waitFor()
 })
 
-it('shows the age of the data, and refetches on Refresh or on an unchanged search', async () => {
+it('updates a table while its tab is visible, keeps what is typed, and marks old data', async () => {
   const { page } = await openPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.clock.install({ time: NOW })
@@ -244,11 +246,36 @@ it('shows the age of the data, and refetches on Refresh or on an unchanged searc
   // Failures sort first.
   expect((await readCells(page, 'BGP')).slice(5, 6)).toEqual(['failed'])
 
+  const main = page.getByRole('main')
+  const field = main.getByRole('textbox', { name: 'Hostname' })
+  await field.fill('lea')
   fabric.cut(NOW - 2 * SECOND, 'leaf02', 'swp51')
-  await page.clock.runFor(20_000)
-  await page.getByRole('button', { name: /^Updated .* ago: Refresh$/ }).click()
+  await page.clock.fastForward('10:00')
   await expect.poll(() => failed.count()).toBe(4)
+  expect(await field.and(page.locator(':focus')).inputValue()).toBe('lea')
+  await field.clear()
   fabric.cut(NOW - 2 * SECOND, 'leaf03', 'swp51')
-  await page.getByRole('main').getByRole('button', { name: 'Search', exact: true }).click()
+  await main.getByRole('button', { name: 'Search', exact: true }).click()
   await expect.poll(() => failed.count()).toBe(6)
+
+  const readGood = () => main.evaluate((element) => getComputedStyle(element).getPropertyValue('--good'))
+  const green = await readGood()
+  let requestCount = 0
+  await page.route('**/api/v1/bgp*', (route) => {
+    requestCount++
+    return route.abort()
+  })
+  await page.evaluate('Object.defineProperty(document, "hidden", { value: true, configurable: true })')
+  const headerPoll = page.waitForResponse(/api\/v1\/alerts/)
+  await page.clock.fastForward('10:00')
+  await headerPoll
+  expect(requestCount).toBe(0)
+  await page.evaluate('delete document.hidden')
+  await main.getByText('The update failed, so this is old data.').waitFor()
+  expect(await failed.count()).toBe(6)
+  expect(await readGood()).not.toBe(green)
+  await page.unroute('**/api/v1/bgp*')
+  await main.getByRole('button', { name: 'Update now' }).dispatchEvent('click')
+  await main.getByText('live', { exact: true }).waitFor()
+  expect(await readGood()).toBe(green)
 })

@@ -39,6 +39,8 @@ it('is operated by keyboard, and leaves the keys of fields and the terminal alon
   await getDialog().waitFor({ state: 'detached' })
   expect(await page.evaluate('document.activeElement.name')).toBe('q')
 
+  // A page with results would update them while the requests are counted.
+  await page.goto('/search')
   await field.blur()
   await page.keyboard.press('/')
   await getDialog().getByRole('combobox').pressSequentially('l')

@@ -74,8 +74,10 @@ export interface RowWindow {
 export class RowHeights {
   private readonly heights: Float32Array
 
-  constructor(count: number) {
+  /** @param previous those of the same rows before an update, without which the view would jump */
+  constructor(count: number, previous?: RowHeights) {
     this.heights = new Float32Array(count).fill(ROW_HEIGHT_PX)
+    if (previous) this.heights.set(previous.heights.subarray(0, count))
   }
 
   set(index: number, heightPx: number): void {

@@ -2,7 +2,7 @@ import { type ComponentChildren, createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { AlertsResponse } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { type PollState, usePolling } from '../../lib/api.ts'
+import { type PollState, useFetch, usePolling } from '../../lib/api.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
 
@@ -39,4 +39,13 @@ export function useAlerts(): PollState<AlertsResponse> {
   const url = around && buildUrl(toRestPath('alerts'), { all: 'true' }, around)
   const past = useQuery<AlertsResponse>(url, POLL_INTERVAL_MS, true)
   return around === undefined ? live : past
+}
+
+/** Like `useAlerts`, without the age and the error. The history is read only if it is needed. */
+export function useAlertsResponse(isNeeded = true): AlertsResponse | undefined {
+  const { around } = useLocation()
+  const live = useLiveAlertsResponse()
+  const url = isNeeded && around ? buildUrl(toRestPath('alerts'), { all: 'true' }, around) : undefined
+  const past = useFetch<AlertsResponse>(url)
+  return around === undefined ? live : past.data
 }

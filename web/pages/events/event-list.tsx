@@ -28,8 +28,8 @@ export function EventList({
   return (
     <>
       <ol class="events" aria-label={name}>
-        {groups.slice(0, limit).map((group, i) => (
-          <EventRow key={`${i} ${group.latest.subject}`} {...group} />
+        {groups.slice(0, limit).map((group) => (
+          <EventRow key={identifyGroup(group)} {...group} />
         ))}
       </ol>
       {groups.length > limit && (
@@ -40,6 +40,10 @@ export function EventList({
     </>
   )
 }
+
+/** A row keeps its place on the screen, and stays open, when new events arrive. */
+const identifyGroup = ({ latest: { subject, time, message }, earlier }: EventGroup): string =>
+  earlier.length > 0 ? subject : `${subject} ${time} ${message}`
 
 function EventRow({ latest: event, earlier }: EventGroup) {
   const [isOpen, setIsOpen] = useState(false)

@@ -1,12 +1,12 @@
-import { useMemo } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/base/text/net/typed-address.ts'
 import { DURATION_EXAMPLES } from '../../../src/base/text/parse/time.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
 import { Select } from '../../components/select.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, toRangeParams, type UrlParams, useLocation } from '../../lib/router.ts'
 import { useTimeZone } from '../../lib/time.ts'
@@ -38,10 +38,15 @@ export function EventsPage() {
   const zone = useTimeZone()
   const { span = '', level = '', find = '' } = Object.fromEntries(search)
   const url = buildEventsUrl(span || DEFAULT_RANGE, level, around)
-  const recent = useFetch<EventsResponse>(url)
-  const isWidened = span === '' && recent.data?.events.length === 0
-  const wide = useFetch<EventsResponse>(isWidened ? buildEventsUrl(WIDE_RANGE, level, around) : undefined)
-  const { data, error, loading } = isWidened ? wide : recent
+  // Once widened, the range stays so: a new event must not replace those that are being read.
+  const [emptyUrl, setEmptyUrl] = useState<string>()
+  const wasEmpty = span === '' && emptyUrl === url
+  const recent = useLiveFetch<EventsResponse>(wasEmpty ? undefined : url)
+  const isWidened = wasEmpty || (span === '' && recent.data?.events.length === 0)
+  useEffect(() => setEmptyUrl(isWidened ? url : undefined), [isWidened, url])
+  const wide = useLiveFetch<EventsResponse>(isWidened ? buildEventsUrl(WIDE_RANGE, level, around) : undefined)
+  const state = isWidened ? wide : recent
+  const { data, error, loading } = state
   const shownSpan = isWidened ? WIDE_RANGE : span || DEFAULT_RANGE
   const events = useMemo(() => {
     const isFound = compileTextSearch(find)
@@ -58,7 +63,10 @@ export function EventsPage() {
     navigate(buildUrl(path, { span, level, find, ...overrides }), false)
   return (
     <section class="events-page" aria-busy={url !== undefined && loading}>
-      <h1>Events</h1>
+      <div class="title">
+        <h1>Events</h1>
+        <UpdateStatus state={state} />
+      </div>
       <div class="events-tools">
         <Select
           label="Time range"
@@ -92,7 +100,7 @@ export function EventsPage() {
       ) : (
         loading && !data && <LoadingIndicator />
       )}
-      {error && !loading && <RequestFailure error={error} message={describeTimeError(error, zone)} />}
+      <UpdateFailure state={state} message={error && describeTimeError(error, zone)} />
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {isWidened && events.length > 0 && (
         <p class="remarks">

@@ -8,9 +8,9 @@ import {
   StatusIcon,
   WarningBanner,
 } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
 import { Select } from '../../components/select.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { useFetch, useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
 
@@ -58,9 +58,8 @@ export function ImpactPage() {
   const others = search.get('with') ?? ''
   const toUrl = (query: string, params: UrlParams) =>
     hostname === '' ? undefined : buildUrl(toRestPath(query), params)
-  const { data, error, loading } = useFetch<ImpactResponse>(
-    toUrl('impact', toFailureParams(hostname, port, others)),
-  )
+  const state = useLiveFetch<ImpactResponse>(toUrl('impact', toFailureParams(hostname, port, others)))
+  const { data, loading } = state
   const links = useFetch<ApiResponse>(toUrl('interfaces', { hostname })).data
   const choose = (params: UrlParams) =>
     navigate(buildUrl('/impact', { hostname, interface: port, with: others, ...params }))
@@ -72,6 +71,7 @@ export function ImpactPage() {
     <div class="check-page" aria-busy={loading}>
       <div class="title">
         <h1>What if {hostname} fails?</h1>
+        <UpdateStatus state={state} />
         <PageLink to={buildUrl('/node', { hostname })}>Open {hostname}</PageLink>
         <PageLink to="/validation/redundancy">Single points of failure</PageLink>
       </div>
@@ -101,7 +101,7 @@ export function ImpactPage() {
         </label>
         <button type="submit">Assess</button>
       </form>
-      <RequestFailure error={error} />
+      <UpdateFailure state={state} />
       {loading && <LoadingIndicator />}
       {data && <ImpactReport response={data} />}
     </div>

@@ -4,7 +4,8 @@ import { listOutageFacts, listPathCells } from '../../../src/detect/definitions/
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
-import { type FetchError, fetchOrThrow, useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { type FetchError, fetchOrThrow, useLiveFetch } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { downloadFile } from '../../lib/download.ts'
 import { buildUrl } from '../../lib/router.ts'
@@ -12,7 +13,8 @@ import { GapList, type OutagesResponse, useTimeFormatter } from './outage-parts.
 
 export function OutageDetail({ id }: { readonly id: string }) {
   const url = buildUrl(toRestPath('outages'), { 'outage-id': id }, '')
-  const { data, error, loading } = useFetch<OutagesResponse>(url)
+  const state = useLiveFetch<OutagesResponse>(url, { isLive: (last) => !last?.outages[0]?.end })
+  const { data, loading } = state
   const [saveError, setSaveError] = useState<FetchError>()
   const formatTime = useTimeFormatter()
   const outage = data?.outages[0]
@@ -25,10 +27,12 @@ export function OutageDetail({ id }: { readonly id: string }) {
     <section class="outages-page" aria-busy={loading}>
       <div class="title">
         <h1>Outage {id}</h1>
+        <UpdateStatus state={state} />
         <PageLink to="/outages">All outages</PageLink>
       </div>
       {loading && !data && <LoadingIndicator />}
-      <RequestFailure error={error ?? saveError} />
+      <UpdateFailure state={state} />
+      <RequestFailure error={saveError} />
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {outage && (
         <>

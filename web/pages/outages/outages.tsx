@@ -8,10 +8,10 @@ import {
 } from '../../../src/detect/definitions/outages/outage-text.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
 import { Select } from '../../components/select.tsx'
 import { SpanTimeline, type TimeSpan } from '../../components/span-timeline.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { useLiveFetch } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, toRangeParams, type UrlParams, useLocation } from '../../lib/router.ts'
 import { OutageDetail } from './outage-detail.tsx'
@@ -39,13 +39,15 @@ function OutageOverview() {
   const span = search.get('span') || DEFAULT_RANGE
   const hostname = search.get('hostname') ?? ''
   const range = toRangeParams(span, around)
-  const { data, error, loading } = useFetch<OutagesResponse>(
+  const state = useLiveFetch<OutagesResponse>(
     range && buildUrl(toRestPath('outages'), { ...range, hostname }, ''),
   )
+  const { data, loading } = state
   return (
     <section class="outages-page" aria-busy={range !== undefined && loading}>
       <div class="title">
         <h1>Outages</h1>
+        <UpdateStatus state={state} />
         <input
           type="search"
           aria-label="Host"
@@ -70,7 +72,7 @@ function OutageOverview() {
         />
       )}
       {range && loading && !data && <LoadingIndicator />}
-      {!loading && <RequestFailure error={error} />}
+      <UpdateFailure state={state} />
       {range && data && (
         <>
           <WarningBanner messages={getResponseWarnings(data)} />

@@ -21,6 +21,7 @@ import {
   listUnique,
   type Phrase,
   phrase,
+  toPortSubject,
 } from './finding.ts'
 import { dropNeighborAging, listEventMacs, toAddressEntry, toChangeEntries } from './history.ts'
 import {
@@ -110,6 +111,10 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
       ...locations.map(toMacEvidence),
       toNeighborEvidence(neighbors, linkQuery(`${family}-neighbors`, { ip })),
       toRouteEvidence('Longest-prefix routes', routes, linkQuery(`${family}-routes`, { ip })),
+    ],
+    subjects: [
+      { kind: 'address', address: ip, hostnames: listUnique(addresses.map(({ hostname }) => hostname)) },
+      ...addresses.map(toPortSubject),
     ],
     links: isRouted
       ? [
@@ -301,6 +306,15 @@ export async function findMac(mac: string, reader: SearchReader): Promise<Findin
         edgeHosts.length > 0 ? ' on the access switch' : '',
       ),
     ],
+    subjects: [
+      ...(isOnOneHost ? [owners[0]!.hostname] : []).map(
+        (hostname) => ({ kind: 'address', hostnames: [hostname] }) as const,
+      ),
+      ...(owners.length === 0 ? ips : []).map(
+        (address) => ({ kind: 'address', address, hostnames: [] }) as const,
+      ),
+      ...owners.map(toPortSubject),
+    ],
     links: traceTarget
       ? [{ text: `Trace to ${traceTarget}`, path: '/trace', params: { to: traceTarget } }]
       : [],
@@ -372,6 +386,7 @@ export async function findPrefix(prefix: string, reader: SearchReader): Promise<
         linkQuery(`${family}-addresses`, { ip: prefix }),
       ),
     ],
+    subjects: [{ kind: 'address', address: prefix, hostnames: [] }],
     links: [],
     async readHistory(past) {
       const [routeChanges, addressChanges] = await Promise.all([

@@ -14,6 +14,7 @@ import {
   listPhrases,
   listUnique,
   phrase,
+  toPortSubject,
 } from './finding.ts'
 import { toCableEntries, toChangeEntries } from './history.ts'
 import { matchHostnames, toHostSearch } from './query.ts'
@@ -51,6 +52,7 @@ export const mergeFindings = (findings: readonly Finding[]): Finding => ({
   answers: findings.flatMap(({ answers }) => answers),
   evidence: findings.flatMap(({ evidence }) => evidence),
   links: findings.flatMap(({ links }) => links),
+  subjects: findings.flatMap(({ subjects = [] }) => subjects),
   async readHistory(past) {
     const found = findings.filter(({ answers }) => answers.length > 0)
     return (
@@ -118,6 +120,7 @@ async function describeHost(hostname: string, status: string, reader: SearchRead
       toCableEvidence(cables, { hostname }),
       toAddressEvidence('Addresses', addresses.filter(isGlobal), linkQuery('ip-addresses', { hostname })),
     ],
+    subjects: [{ kind: 'node', hostname }],
     links: [
       { ...linkHost(hostname), text: 'Open node' },
       { text: 'Show in topology', path: '/topology', params: { find: hostname } },
@@ -158,6 +161,7 @@ async function findHostWithoutAgent(
         ? [{ headline, details: [['No agent has this name. The answer comes from LLDP.']] }]
         : [],
     evidence: [toCableEvidence(cables, {})],
+    subjects: hosts.length === 1 ? cables.map(toPortSubject) : [],
     links: [],
     async readHistory(past) {
       const [cableChanges, addressChanges] = await Promise.all([
@@ -292,6 +296,7 @@ async function describeInterface(
         source: linkQuery('macs', macParams),
       },
     ],
+    subjects: [toPortSubject(link)],
     links: [
       { ...linkPort(link), text: 'Open interface' },
       { text: 'Show in topology', path: '/topology', params: { find: hostname } },

@@ -1,3 +1,4 @@
+import type { AlertSubject } from '../../lib/alert-subjects.ts'
 import type { InterfaceRef, SearchReader } from './reader.ts'
 
 export interface Link {
@@ -41,6 +42,8 @@ export interface Finding {
   readonly answers: readonly Answer[]
   readonly evidence: readonly Evidence[]
   readonly links: readonly Link[]
+  /** What was found, for the alerts about it. */
+  readonly subjects?: readonly AlertSubject[]
   /** @param reader one that has a time range */
   readonly readHistory: (reader: SearchReader) => Promise<HistoryEntry[]>
 }
@@ -70,6 +73,12 @@ export const linkPort = ({ hostname, interface: name }: InterfaceRef): Link => (
   text: `${hostname} ${name}`,
   path: '/node',
   params: { hostname, interface: name },
+})
+
+export const toPortSubject = ({ hostname, interface: name }: InterfaceRef): AlertSubject => ({
+  kind: 'port',
+  hostname,
+  interface: name,
 })
 
 export const linkSearch = (q: string, text = q): Link => ({ text, path: '/search', params: { q } })

@@ -1,18 +1,21 @@
-import { useEffect, useState } from 'preact/hooks'
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
-import { fetchConsoleJson, useFetch } from '../../lib/api.ts'
+import { ExplainingAlerts } from '../../components/explaining-alerts.tsx'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { isCutOff } from '../../lib/alert-subjects.ts'
+import { type JsonFetcher, useLoad } from '../../lib/api.ts'
 import { type ApiResponse, getResponseTime } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
-import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { useAlertsResponse } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
-import { explainAbsence, findCurrent, listStaleHosts } from './find.ts'
+import { explainAbsence, findCurrent, listStaleHosts, type SearchHistory } from './find.ts'
+import type { Answer, Finding } from './finding.ts'
 import { describeQuery, parseSearch, SEARCH_HINT, type SearchQuery } from './query.ts'
 import { type AgentRow, SearchReader } from './reader.ts'
 import { AnswerCard, EvidenceTable, HistoryList, StaleHostsContext } from './results.tsx'
-import { SiteResults } from './site-results.tsx'
+import { SiteResults, searchSites } from './site-results.tsx'
 
 const SITES_POLL_INTERVAL_MS = 60_000
 const DAY_MS = 86_400_000
@@ -27,11 +30,25 @@ type AgentsResponse = ApiResponse & { readonly agents: readonly AgentRow[] }
 
 /** Shows where a host, interface, address, prefix, VNI or VLAN is, and where it was. */
 export function SearchPage() {
-  const { search, visit } = useLocation()
+  const { search, around } = useLocation()
   const text = (search.get('q') ?? '').trim()
   const days = search.get('days') ?? '1'
   const site = search.get('site') ?? ''
   const query = parseSearch(text)
+  const isValid = text !== '' && query.kind !== 'invalid'
+  const key = `${text} ${site} ${around}`
+  const isLive = () => true
+  const local = useLoad(
+    isValid && site === '' && RANGE_LABELS.has(days) ? key : undefined,
+    (fetchJson) => searchNow(query as SearchQuery, fetchJson),
+    { isLive },
+  )
+  const remote = useLoad(
+    isValid && site !== '' ? key : undefined,
+    (fetchJson) => searchSites(query as SearchQuery, text, site, around, fetchJson),
+    { isLive },
+  )
+  const state = site === '' ? local : remote
   const submit = (event: SubmitEvent) => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
@@ -40,7 +57,10 @@ export function SearchPage() {
   return (
     <>
       <div class="search-title">
-        <h1>Search</h1>
+        <div class="title">
+          <h1>Search</h1>
+          <UpdateStatus state={state} />
+        </div>
         <form class="search-field" onSubmit={submit}>
           <input
             key={text}
@@ -59,16 +79,18 @@ export function SearchPage() {
           </button>
         </form>
       </div>
+      <UpdateFailure state={state} message={state.error && `The search failed: ${state.error.message}`} />
+      {state.loading && !state.data && <LoadingIndicator />}
       {text === '' ? (
         <p class="muted">Find where something is and where it was. Press / on any page to search.</p>
       ) : query.kind === 'invalid' ? (
         <WarningBanner messages={[query.reason]} level="bad" />
       ) : site !== '' ? (
-        <SiteResults key={`${visit} ${search}`} query={query} text={text} selection={site} />
+        remote.data && <SiteResults key={key} finding={remote.data} text={text} />
       ) : !RANGE_LABELS.has(days) ? (
         <WarningBanner messages={['The parameter days must be 1, 7 or 30.']} level="bad" />
       ) : (
-        <AgentLoader key={`${visit} ${text} ${search.get('around')}`} query={query} text={text} days={days} />
+        local.data && <SearchResults key={key} query={query} text={text} days={days} current={local.data} />
       )}
     </>
   )
@@ -99,60 +121,60 @@ interface SearchProps {
   readonly query: SearchQuery
   readonly text: string
   readonly days: string
+  readonly current: CurrentResult
+}
+
+interface CurrentResult {
+  readonly agents: readonly AgentRow[]
+  /** The selected time in epoch milliseconds, or undefined for now. */
+  readonly time: number | undefined
+  readonly reader: SearchReader
+  readonly finding: Finding
 }
 
 /** The agents name the hosts, tell whose data is stale, and resolve the selected time. */
-function AgentLoader(props: SearchProps) {
-  const { data, error } = useFetch<AgentsResponse>(buildUrl(toRestPath('agents')))
-  if (error) return <RequestFailure error={error} message={`The search failed: ${error.message}`} />
-  return data ? <SearchResults {...props} response={data} /> : <LoadingIndicator />
-}
-
-/** Runs queries whenever the key changes, and sends no more of them once it has changed again. */
-function useReader<T>(
-  key: string | undefined,
-  timeParams: UrlParams,
-  run: (reader: SearchReader) => Promise<T>,
-) {
-  const [state, setState] = useState<{ key: string; reader: SearchReader; result?: T; failure?: unknown }>()
-  useEffect(() => {
-    if (key === undefined) return
-    let isActive = true
-    const reader = new SearchReader(
-      (url) => (isActive ? fetchConsoleJson(url) : Promise.resolve({})),
-      timeParams,
-    )
-    run(reader).then(
-      (result) => isActive && setState({ key, reader, result }),
-      (failure) => isActive && setState({ key, reader, failure }),
-    )
-    return () => {
-      isActive = false
-    }
-  }, [key])
-  // The page's error boundary reports it.
-  if (state?.failure) throw state.failure
-  return state && state.key === key ? { reader: state.reader, result: state.result! } : undefined
-}
-
-function SearchResults({ query, text, days, response }: SearchProps & { readonly response: AgentsResponse }) {
+async function searchNow(query: SearchQuery, fetchJson: JsonFetcher): Promise<CurrentResult> {
+  const response = await fetchJson<AgentsResponse>(buildUrl(toRestPath('agents')))
+  const { agents, notes } = response
   const time = getResponseTime(response)
-  const current = useReader(text, time === undefined ? {} : { around: formatIsoSeconds(time) }, (reader) => {
-    reader.addNotes(response.notes)
-    return findCurrent(query, response.agents, reader)
-  })
-  const isAbsent = current?.result.answers.length === 0
+  const reader = new SearchReader(fetchJson, time === undefined ? {} : { around: formatIsoSeconds(time) })
+  reader.addNotes(notes)
+  return { agents, time, reader, finding: await findCurrent(query, agents, reader) }
+}
+
+async function searchHistory(
+  { time, finding }: CurrentResult,
+  days: string,
+  fetchJson: JsonFetcher,
+): Promise<SearchHistory> {
   const range =
     time === undefined
       ? { between: `${days}d`, and: 'now' }
       : { between: formatIsoSeconds(time - Number(days) * DAY_MS), and: formatIsoSeconds(time) }
-  const past = useReader(current && days, range, (reader) => current!.result.readHistory(reader))
-  if (!current) return <LoadingIndicator />
-  const { reader, result: finding } = current
-  const history = past && { reader: past.reader, entries: past.result }
+  const reader = new SearchReader(fetchJson, range)
+  return { reader, entries: await finding.readHistory(reader) }
+}
+
+const markCutOff = (answer: Answer): Answer => ({
+  ...answer,
+  level: 'bad',
+  details: [['It is cut off from some or all of the network. The alert above says why.'], ...answer.details],
+})
+
+function SearchResults({ query, text, days, current }: SearchProps) {
+  const { agents, reader, finding } = current
+  // The history is too costly to poll. It has news when the answer changes.
+  const { data: history } = useLoad(days, (fetchJson) => searchHistory(current, days, fetchJson), {
+    refreshKey: JSON.stringify(finding.answers.map(({ headline }) => headline)),
+  })
+  const isAbsent = finding.answers.length === 0
+  const { subjects = [] } = finding
+  const alerts = useAlertsResponse(subjects.length > 0)?.alerts ?? []
   const answers = isAbsent
     ? [explainAbsence(describeQuery(query), reader, history, RANGE_LABELS.get(days)!)]
-    : finding.answers
+    : isCutOff(alerts, subjects)
+      ? finding.answers.map(markCutOff)
+      : finding.answers
   // Something unknown is usually a typo, which does not justify scanning a month of history unasked.
   const canLookFurther =
     isAbsent && days !== '30' && history?.entries.length === 0 && history.reader.historyStart === undefined
@@ -175,7 +197,8 @@ function SearchResults({ query, text, days, response }: SearchProps & { readonly
     </HistoryList>
   )
   return (
-    <StaleHostsContext.Provider value={listStaleHosts(response.agents)}>
+    <StaleHostsContext.Provider value={listStaleHosts(agents)}>
+      <ExplainingAlerts subjects={subjects} />
       <AnswerCard
         answers={answers}
         links={canLookFurther ? [furtherLink, ...finding.links] : finding.links}

@@ -2,6 +2,7 @@ import { useMemo } from 'preact/hooks'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/base/text/net/typed-address.ts'
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
+import { ExplainingAlerts } from '../../components/explaining-alerts.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { type ApiResponse, getResponseRows, toLazyRows } from '../../lib/api-rows.ts'
 import { downloadFile } from '../../lib/download.ts'
@@ -19,6 +20,7 @@ import { formatTableCsv, listCsvHeads } from '../../lib/table/csv.ts'
 import { toShownRecords, toSourceRecords } from '../../lib/table/records.ts'
 import { toQueryTitle } from '../../lib/table/subjects.ts'
 import { useTimeZone } from '../../lib/time.ts'
+import { addAlertColumn, useRowAlerts } from './row-alerts.ts'
 
 interface QueryTableProps {
   readonly query: ApiQuery
@@ -35,11 +37,12 @@ export function QueryTable({ query, params, response, now, view, onChange }: Que
   const { find, sort, columns: selection } = view
   const zone = useTimeZone()
   const [[list = '', schema = {}] = []] = query.listSchemas
+  const reported = useMemo(() => toShownRecords(schema, getResponseRows(response, list)), [response])
+  const { subjects, alertIds } = useRowAlerts(query.name, reported)
   const { fields, records, columns } = useMemo(() => {
-    const fields = describeFields(schema, params)
-    const records = toShownRecords(schema, getResponseRows(response, list))
+    const { fields, records } = addAlertColumn(describeFields(schema, params), reported, alertIds)
     return { fields, records, columns: toTableColumns(fields, listColumns(fields, records)) }
-  }, [response])
+  }, [alertIds])
   const defaults = useMemo(() => omitRedundant(fields, [...columns.keys()]), [columns])
   const { headers, rows } = useMemo(() => {
     const selected = [...columns.keys()].filter((field) => selection.split(',').includes(field))
@@ -68,6 +71,7 @@ export function QueryTable({ query, params, response, now, view, onChange }: Que
   }
   return (
     <>
+      {query.name === 'flows' && <ExplainingAlerts subjects={subjects} />}
       <div class="tools">
         <input
           type="search"

@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseTime, getResponseWarnings } from '../../lib/api-rows.ts'
 import { type ApiQuery, getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
 import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
@@ -80,7 +80,8 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
   const missing = query.parameters.filter(({ name, required }) => required && !params[name])
   const [timeParams, timeWarning] = toTimeParams(query, params, around)
   const url = `${toRestPath(query.name)}?${new URLSearchParams({ ...params, ...timeParams })}`
-  const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : url)
+  const state = useLiveFetch<ApiResponse>(missing.length > 0 ? undefined : url)
+  const { data, loading } = state
   // Ages are fixed with the data: a heartbeat that aged on the screen would contradict its status.
   const now = useMemo(() => {
     const isAtSelectedTime = around !== undefined && Object.keys(timeParams).length > 0
@@ -93,6 +94,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
     <section class="results" id="results" tabIndex={-1} aria-busy={isLoading}>
       <div class="query-title">
         <h1>{toQueryTitle(query.name)}</h1>
+        <UpdateStatus state={state} />
         <p class="muted">{query.summary}</p>
       </div>
       <ParameterForm
@@ -107,10 +109,10 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
         </p>
       ))}
       <WarningBanner messages={timeWarning === undefined ? [] : [timeWarning]} />
-      {!loading && <RequestFailure error={error} />}
+      <UpdateFailure state={state} />
       {isLoading && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
-      {data && !error && missing.length === 0 && (
+      {data && missing.length === 0 && (
         <QueryTable
           query={query}
           params={params}

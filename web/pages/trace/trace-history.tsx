@@ -14,9 +14,9 @@ import {
   type StatusLevel,
   WarningBanner,
 } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
 import { type SpanState, SpanTimeline } from '../../components/span-timeline.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure } from '../../components/update-status.tsx'
+import { useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { formatAbsoluteTime, useTimeZone } from '../../lib/time.ts'
@@ -58,9 +58,10 @@ export function TraceHistory({ params }: { readonly params: UrlParams }) {
       ? { between: history, and: 'now' }
       : { between: toIsoTime(end - (minutes ?? 0) * 60_000), and: toIsoTime(end) }
   const isShown = minutes !== undefined
-  const { data, error, loading } = useFetch<HistoryJson>(
+  const state = useLiveFetch<HistoryJson>(
     isShown ? buildUrl(toRestPath('trace-history'), { ...params, ...range }, '') : undefined,
   )
+  const { data, loading } = state
   return (
     <section class="card trace-history" aria-label="History" aria-busy={isShown && loading}>
       <div class="trace-heading">
@@ -71,8 +72,8 @@ export function TraceHistory({ params }: { readonly params: UrlParams }) {
           </PageLink>
         ))}
       </div>
-      {isShown && (loading ? <LoadingIndicator /> : <RequestFailure error={error} />)}
-      {isShown && !loading && data && !error && (
+      {isShown && (loading ? <LoadingIndicator /> : <UpdateFailure state={state} />)}
+      {isShown && !loading && data && (
         <>
           <WarningBanner messages={getResponseWarnings(data)} />
           <Intervals
@@ -118,7 +119,7 @@ function Intervals({ intervals, toUrl }: IntervalsProps) {
           const time = formatAbsoluteTime(start * 1000, zone)
           const { href, label } = spans[i]!
           return (
-            <li key={start}>
+            <li key={i === 0 ? 'first' : start}>
               <span>
                 {href ? <PageLink to={href}>{time}</PageLink> : time}
                 {within > 0 && <span class="muted"> ±{formatSeconds(within)}</span>}

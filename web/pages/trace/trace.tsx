@@ -1,12 +1,22 @@
 import { parseTypedMac } from '../../../src/base/text/net/typed-address.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
-import { useFetch } from '../../lib/api.ts'
+import {
+  HostLink,
+  LoadingIndicator,
+  StatusBadge,
+  type StatusLevel,
+  WarningBanner,
+} from '../../components/common.tsx'
+import { ExplainingAlerts } from '../../components/explaining-alerts.tsx'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { findExplainingAlerts, getCulprit, type PathSubject } from '../../lib/alert-subjects.ts'
+import { useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
-import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { useAlertsResponse } from '../alerts/use-alerts.tsx'
 import { PathDiagram } from './path-diagram.tsx'
 import { PathList } from './path-list.tsx'
+import { TraceForm } from './trace-form.tsx'
 import { TraceHistory } from './trace-history.tsx'
 import {
   describeAsymmetry,
@@ -19,6 +29,7 @@ import {
   type TraceFinding,
   type TraceJson,
 } from './trace-result.ts'
+import { listTraceSubjects } from './trace-subjects.ts'
 
 const VERDICT_LEVELS: Readonly<Record<PathVerdict, StatusLevel>> = {
   delivered: 'good',
@@ -27,16 +38,6 @@ const VERDICT_LEVELS: Readonly<Record<PathVerdict, StatusLevel>> = {
 }
 const PROBE_LEVELS: Readonly<Record<string, StatusLevel>> = { ok: 'good', lossy: 'warning', down: 'bad' }
 
-const FIELDS = [
-  { name: 'from', label: 'Source', hint: 'Host, IP or MAC', required: true },
-  { name: 'to', label: 'Destination', hint: 'Host, IP or MAC', required: true },
-  { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
-  { name: 'vrf', label: 'VRF', hint: 'default', required: false },
-  { name: 'protocol', label: 'Protocol', hint: 'icmp, tcp, udp', required: false },
-  { name: 'port', label: 'Port', hint: '', required: false },
-  { name: 'source-port', label: 'Source port', hint: 'any', required: false },
-  { name: 'size', label: 'Size (bytes)', hint: '', required: false },
-] as const
 const PACKET_FIELDS = ['protocol', 'port', 'source-port', 'size']
 const ADDRESS = /^[\d./]+$|:/
 
@@ -45,7 +46,7 @@ const MAX_OPEN_FINDINGS = 5
 
 /** Shows the forward and return paths between a host and an address, and where packets are dropped. */
 export function TracePage() {
-  const { path, search, around } = useLocation()
+  const { search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
   const named = ADDRESS.test(to) ? { ip: to } : { target: to }
   // Without a VLAN, 12 hex digits are a container's hostname.
@@ -54,48 +55,26 @@ export function TracePage() {
   const params = { ...(isMac ? { mac: to, vlan } : named), ...packet, from, vrf }
   const lacksVlan = isMac && vlan === ''
   const hasInput = from !== '' && to !== '' && !lacksVlan
-  const { data, error, loading } = useFetch<TraceJson & ApiResponse>(
+  const state = useLiveFetch<TraceJson & ApiResponse>(
     hasInput ? buildUrl(toRestPath('trace'), { ...params, bidir: 'true' }, around ?? '') : undefined,
   )
-  const submit = (form: FormData) =>
-    navigate(
-      buildUrl(path, Object.fromEntries(FIELDS.map(({ name }) => [name, String(form.get(name)).trim()]))),
-    )
+  const { data, loading } = state
+  const subjects = data ? listTraceSubjects(data, packet) : []
   return (
     <section class="trace-page" aria-busy={hasInput && loading}>
-      <h1>Trace</h1>
-      <form
-        key={search.toString()}
-        class="trace-form"
-        onSubmit={(event) => {
-          event.preventDefault()
-          submit(new FormData(event.currentTarget))
-        }}
-      >
-        {FIELDS.map(({ name, label, hint, required }) => (
-          <label key={name} class={required ? 'trace-endpoint' : undefined}>
-            {label}
-            <input
-              name={name}
-              defaultValue={search.get(name) ?? ''}
-              placeholder={hint}
-              required={required}
-              autocapitalize="none"
-              spellcheck={false}
-            />
-          </label>
-        ))}
-        <button type="submit" class="primary">
-          Trace
-        </button>
-      </form>
+      <div class="title">
+        <h1>Trace</h1>
+        <UpdateStatus state={state} />
+      </div>
+      <TraceForm key={search.toString()} needsVlan={lacksVlan} />
       {lacksVlan && <WarningBanner messages={['Enter the VLAN of the MAC address.']} level="bad" />}
-      {!loading && <RequestFailure error={error} />}
+      <UpdateFailure state={state} />
       {hasInput && loading && <LoadingIndicator />}
-      {hasInput && data && !error && (
+      {hasInput && data && (
         <>
+          <ExplainingAlerts subjects={subjects} />
           <WarningBanner messages={getResponseWarnings(data)} />
-          <TraceSummary result={data} />
+          <TraceSummary result={data} subjects={subjects} />
           <TraceHistory params={params} />
           <DirectionSection title="Forward path" trace={data} />
           {data.back && <DirectionSection title="Return path" trace={data.back} />}
@@ -105,7 +84,12 @@ export function TracePage() {
   )
 }
 
-function TraceSummary({ result }: { readonly result: TraceJson }) {
+interface TraceSummaryProps {
+  readonly result: TraceJson
+  readonly subjects: readonly PathSubject[]
+}
+
+function TraceSummary({ result, subjects }: TraceSummaryProps) {
   const findings = listFindings(result)
   const level =
     result.verdict === 'delivered' && findings.length > 0 ? 'warning' : VERDICT_LEVELS[result.verdict]
@@ -115,6 +99,7 @@ function TraceSummary({ result }: { readonly result: TraceJson }) {
       <h2>
         <StatusBadge level={level}>{formatHeadline(result)}</StatusBadge>
       </h2>
+      <RemoteCause subjects={subjects} />
       {findings.length > 0 && <FindingList findings={findings.slice(0, MAX_OPEN_FINDINGS)} />}
       {findings.length > MAX_OPEN_FINDINGS && (
         <details>
@@ -124,6 +109,19 @@ function TraceSummary({ result }: { readonly result: TraceJson }) {
       )}
       {asymmetry && <p class="muted">{asymmetry}</p>}
     </section>
+  )
+}
+
+/** The node that drops a packet is often healthy, and only lacks what another has stopped announcing. */
+function RemoteCause({ subjects }: Pick<TraceSummaryProps, 'subjects'>) {
+  const stops = subjects.flatMap((path) => (path.verdict === 'dropped' && path.stops) || [])
+  const alerts = findExplainingAlerts(useAlertsResponse(stops.length > 0)?.alerts ?? [], ...subjects)
+  const culprits = listDistinct(alerts.map(getCulprit))
+  if (culprits.length !== 1 || stops.length === 0 || stops[0]!.hostname === culprits[0]) return null
+  return (
+    <p>
+      That is where the packets stop. The probable cause is on <HostLink name={culprits[0]!} />.
+    </p>
   )
 }
 

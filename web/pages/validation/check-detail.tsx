@@ -1,15 +1,16 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
-import { RequestFailure } from '../../components/poll-status.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
+import { useLiveFetch } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import type { ApiQuery } from '../../lib/query-catalog.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { formatAbsoluteTime, useTimeZone } from '../../lib/time.ts'
+import { useLiveAlertsResponse } from '../alerts/use-alerts.tsx'
 import {
   type CheckResponse,
   explainMissingCause,
@@ -30,10 +31,15 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
   const { around } = useLocation()
   const url = toRestPath(query.name)
   const [refreshKey, setRefreshKey] = useState(0)
+  const name = query.name.replace('check-', '')
+  // A slow check is repeated seldom, but the alerts show at once that its verdict has changed.
+  const continuous = useLiveAlertsResponse()?.evaluation?.checks.find(({ check }) => check === name)
+  const verdictChanges = useChangeCount(around === undefined ? continuous?.verdict : undefined)
+  const options = { refreshKey: `${refreshKey} ${verdictChanges}` }
   const canExplain = query.parameters.some(({ name }) => name === 'explain')
-  const explained = useFetch<CheckResponse>(
+  const explained = useLiveFetch<CheckResponse>(
     canExplain ? buildUrl(url, { explain: 'true' }) : undefined,
-    refreshKey,
+    options,
   )
   // `explain` requires history. If it fails, fall back to the plain check.
   const explainError = explained.error?.message
@@ -46,9 +52,10 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
     return () => clearTimeout(timer)
   }, [isSearching])
   const isPlain = !canExplain || explainError !== undefined || (isSearching && isSlow)
-  const plain = useFetch<CheckResponse>(isPlain ? buildUrl(url) : undefined, refreshKey)
-  const { data, error, loading } = isPlain ? plain : explained
-  const name = query.name.replace('check-', '')
+  const plain = useLiveFetch<CheckResponse>(isPlain ? buildUrl(url) : undefined, options)
+  // While that loads, and if it fails too, the last result with a cause stays.
+  const state = isPlain && (plain.data || !explained.data) ? plain : explained
+  const { data, loading } = state
   const { strips, warnings: historyWarnings } = useCheckHistory(around, name)
   const strip = strips.get(name)
   const refresh = () => {
@@ -83,17 +90,23 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
               <CheckHistoryStrip strip={strip} />
             </PageLink>
           )}
+          <UpdateStatus state={state} />
           <PageLink to="/validation" class="check-back">
             All checks
           </PageLink>
         </div>
         <p class="muted check-summary">{query.summary}</p>
       </div>
-      <RequestFailure error={error} />
+      <UpdateFailure state={state} />
       {loading && <LoadingIndicator />}
       {data && (
         <>
-          <WarningBanner messages={[...(explainError ? [explainError] : []), ...getResponseWarnings(data)]} />
+          <WarningBanner
+            messages={[
+              ...(explainError && state === plain ? [explainError] : []),
+              ...getResponseWarnings(data),
+            ]}
+          />
           {data.failedNodes.length > 0 && <ProbableCause response={data} isSearching={isSearching} />}
           <FindingSection query={query} list="failedNodes" rows={data.failedNodes} />
           <FindingSection query={query} list="unknownNodes" rows={data.unknownNodes} />
@@ -108,6 +121,15 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
       )}
     </div>
   )
+}
+
+/** Counts how often a value has changed since it was first known. */
+function useChangeCount(value: string | undefined): number {
+  const seen = useRef({ value, count: 0 })
+  const { value: last, count } = seen.current
+  if (value !== undefined && value !== last)
+    seen.current = { value, count: count + Number(last !== undefined) }
+  return seen.current.count
 }
 
 function ProbableCause({

@@ -1,3 +1,4 @@
+import { listDoubts } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import {
   LoadingIndicator,
@@ -7,20 +8,26 @@ import {
   WarningBanner,
 } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
-import { useFetch } from '../../lib/api.ts'
+import { UpdateStatus } from '../../components/update-status.tsx'
+import { type FetchError, type FetchState, useLiveFetch, useLoad } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
+import { getElapsedMs } from '../../lib/elapsed-time.ts'
+import { listNoteTexts } from '../../lib/notes.ts'
 import { type ApiQuery, getQueryCatalog, toDisplayName } from '../../lib/query-catalog.ts'
-import { buildUrl, useLocation } from '../../lib/router.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { getServerTime } from '../../lib/server-clock.ts'
+import { useLiveAlerts } from '../alerts/use-alerts.tsx'
 import { CheckDetail } from './check-detail.tsx'
+import type { CheckResponse } from './check-result.ts'
 import { CheckHistoryStrip, useCheckHistory } from './history-strip.tsx'
 import {
-  type CheckCounts,
-  formatCounts,
-  toDisplayVerdict,
-  VERDICT_LEVELS,
-  type Verdict,
-  WORST_FIRST,
-} from './verdicts.ts'
+  type CheckSummary,
+  type Evaluation,
+  isSameResult,
+  updateClusterResult,
+  updateResult,
+} from './latest-results.ts'
+import { formatCounts, toDisplayVerdict, VERDICT_LEVELS, WORST_FIRST } from './verdicts.ts'
 
 /** Shows the results of all checks, or the details of one. */
 export function ValidationPage() {
@@ -36,35 +43,43 @@ export function ValidationPage() {
   )
 }
 
-interface CheckSummary extends CheckCounts {
-  readonly check: string
-  readonly verdict: Verdict
-  /** Absent from continuous results. */
-  readonly applicable?: boolean
-}
-
 interface CheckAllResponse extends ApiResponse {
   readonly checks: readonly CheckSummary[]
 }
 
-interface AlertCountResponse extends ApiResponse {
-  readonly evaluation: { readonly current: boolean; readonly checks: readonly CheckSummary[] } | null
-}
-
+/** Runs all checks once, and then follows the results behind the alerts, which cost the server nothing. */
 function CheckList({ queries }: { readonly queries: readonly ApiQuery[] }) {
   const { around } = useLocation()
-  const { data, error, loading } = useFetch<CheckAllResponse>(buildUrl(toRestPath('check-all')))
-  // Running all checks takes 14 s at 1,000 nodes. The results behind the alerts are ready at once.
-  const { data: alerts } = useFetch<AlertCountResponse>(
-    around === undefined && !data && !error ? `${toRestPath('alerts')}?count=true` : undefined,
-  )
+  const url = buildUrl(toRestPath('check-all'))
+  const { data, error, loading } = useLoad(url, async (fetchJson) => {
+    const startedAt = getServerTime()
+    return { ...(await fetchJson<CheckAllResponse>(url)), startedAt }
+  })
+  const poll = useLiveAlerts()
+  const isLive = around === undefined
+  const continuous = isLive && poll.data?.evaluation?.current ? poll.data.evaluation : undefined
+  // No alert evaluates this one.
+  const hasCluster = isLive && data?.checks.some(({ check }) => check === 'cluster')
+  const cluster = useLiveFetch<CheckResponse>(hasCluster ? toRestPath('check-cluster') : undefined)
   const { strips, warnings: historyWarnings } = useCheckHistory(around)
   if (error) return <RequestFailure error={error} />
-  const results = data?.checks ?? (alerts?.evaluation?.current ? alerts.evaluation.checks : [])
-  const response = data ?? alerts
-  if (!response || results.length === 0) return <LoadingIndicator />
+  // Running all checks takes 14 s at 1,000 nodes. The continuous results are ready at once.
+  const results = data
+    ? data.checks.map((run) =>
+        run.check === 'cluster'
+          ? updateClusterResult(run, cluster)
+          : updateResult(run, data.startedAt, continuous),
+      )
+    : (continuous?.checks ?? [])
+  if (results.length === 0) return <LoadingIndicator />
+  // The notes of the run, such as those about silent agents, are as old as its results.
+  const isAsRun = data && results.every((result, i) => isSameResult(result, data.checks[i]!))
+  const warnings = isAsRun ? getResponseWarnings(data) : listNoteTexts(listDoubts(poll.data))
   const checks = results
-    .map((item) => ({ ...item, verdict: toDisplayVerdict(item.verdict, item.applicable ?? true) }))
+    .map((item: CheckSummary) => ({
+      ...item,
+      verdict: toDisplayVerdict(item.verdict, item.applicable ?? true),
+    }))
     .sort((a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict))
   const getSummary = (check: string) => queries.find(({ name }) => name === `check-${check}`)?.summary
   return (
@@ -87,9 +102,11 @@ function CheckList({ queries }: { readonly queries: readonly ApiQuery[] }) {
             Running all checks. Until they finish, these are the latest results of the continuous checks.
           </span>
         )}
+        {data && isLive && <UpdateStatus state={toUpdateState(data.startedAt, poll.error, continuous)} />}
       </div>
+      {isLive && <RequestFailure error={poll.error} />}
       {data && loading && <LoadingIndicator />}
-      <WarningBanner messages={[...getResponseWarnings(response), ...historyWarnings]} />
+      <WarningBanner messages={[...warnings, ...historyWarnings]} />
       <ul class="checks" aria-label="Checks" aria-busy={loading}>
         {checks.map((item) => (
           <li key={item.check}>
@@ -106,4 +123,15 @@ function CheckList({ queries }: { readonly queries: readonly ApiQuery[] }) {
       </ul>
     </>
   )
+}
+
+/** The results are as current as the later of the run and the latest evaluation of the alerts. */
+function toUpdateState(
+  startedAt: number,
+  error: FetchError | undefined,
+  continuous: Evaluation | undefined,
+): FetchState<unknown> {
+  const ageMs = getServerTime() - Math.max(startedAt, 1000 * (continuous?.time ?? 0))
+  const runNow = () => navigate(location.pathname + location.search)
+  return { loading: false, ...(error && { error }), updates: { lastAt: getElapsedMs() - ageMs, runNow } }
 }

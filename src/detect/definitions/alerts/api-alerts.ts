@@ -79,8 +79,9 @@ export interface ApiCheckResult {
   readonly verdict: 'passed' | 'failed' | 'unknown'
   readonly judged: number
   readonly failed: number
-  /** Only in the continuous results. */
+  /** This and the time of the run are only in the continuous results. */
   readonly accepted?: number
+  readonly time?: number
   readonly unknown: number
 }
 
