@@ -1,6 +1,6 @@
 /**
- * Pairs that an alert has lost: each of `from` with each of `to`, in at least one direction. An end is a node,
- * or the address or prefix of something without an agent.
+ * Pairs that an alert has lost: each of `from` with each of `to`, in at least one direction. An end is a
+ * node, or the address or prefix of something without an agent.
  */
 export interface LostTraffic {
   /** Null stands for too many to list. Only the longer of the two lists is ever left out. */
