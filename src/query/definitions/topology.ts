@@ -86,6 +86,31 @@ export interface LossyPath {
   readonly lossPercent: number
 }
 
+/** An open alert, as a map shows it. An end without an agent is an address or a prefix. */
+export interface TopologyFault {
+  readonly alertId: string
+  readonly summary: string
+  /** The probable cause in one line, if it is known. */
+  readonly cause: string | null
+  /** The node to repair. Null if only effects are known. */
+  readonly culprit: string | null
+  readonly victims: readonly string[]
+  /** Examples of the pairs that have lost traffic between them, and not the cables that it took. */
+  readonly lostPaths: readonly (readonly [string, string])[]
+  /** True if traffic is or may be lost. */
+  readonly isSevere: boolean
+}
+
+export const FAULT_ROLES = ['culprit', 'victim'] as const
+export type FaultRole = (typeof FAULT_ROLES)[number]
+
+/** A node that causes one fault and suffers from another is a culprit. */
+export const assignFaultRoles = (faults: readonly TopologyFault[]): ReadonlyMap<string, FaultRole> =>
+  new Map([
+    ...faults.flatMap(({ victims }) => victims.map((name) => [name, 'victim'] as const)),
+    ...faults.flatMap(({ culprit }) => (culprit === null ? [] : [[culprit, 'culprit'] as const])),
+  ])
+
 /** One node, or all nodes of a tier that are not shown singly. */
 export interface NodeGroup {
   readonly tier: number | null
@@ -93,6 +118,8 @@ export interface NodeGroup {
   readonly hostname: string | null
   /** The number of nodes at each level. */
   readonly levels: Readonly<Record<NodeLevel, number>>
+  /** The number of nodes with each role in the severe faults. */
+  readonly roles?: Readonly<Record<FaultRole, number>>
   /** The group's worst node, and what is wrong with it. The reason is empty if nothing is. */
   readonly worstHostname: string
   readonly reason: string
@@ -104,6 +131,16 @@ export interface GroupLink extends Pick<TopologyLink, 'state' | 'hostname' | 're
   readonly from: number
   readonly to: number
   readonly links: number
+  /** The alert that explains the worst link. */
+  readonly alertId?: string | null
+}
+
+/** What is wrong although no open alert accounts for it: the worst few of each kind, and their numbers. */
+export interface UnexplainedProblems {
+  readonly links: readonly TopologyLink[]
+  readonly linkCount: number
+  readonly lossyPaths: readonly LossyPath[]
+  readonly lossyPathCount: number
 }
 
 /**
@@ -136,10 +173,15 @@ interface TopologyCommon {
 
 export interface FullTopology extends TopologyCommon {
   readonly nodes: readonly TopologyNode[]
+  /** Worst first. Absent before 0.5.0. */
+  readonly faults?: readonly TopologyFault[]
 }
 
 /** Its size does not depend on that of the network. `links` has only the worst, and then the busiest. */
 export interface SummarizedTopology extends TopologyCommon {
   readonly groups: readonly NodeGroup[]
   readonly groupLinks: readonly GroupLink[]
+  /** A few lost paths between two groups. Absent before 0.5.0, like `unexplained` and a group's `roles`. */
+  readonly groupPaths?: readonly Pick<GroupLink, 'from' | 'to'>[]
+  readonly unexplained?: UnexplainedProblems
 }

@@ -39,11 +39,11 @@ export const topologyHandler = defineQuery(
     const snapshot = await getCache(sources.cacheKey).read(sources, at, args.around === true)
     const selected =
       hostname === undefined ? snapshot : selectHosts(snapshot, createHostFilter({ hostname, selectedHosts }))
-    const { nodes, links, lossyPaths } = selected
+    const { nodes, links, lossyPaths, faults } = selected
     const isSummary = args.summary === true
     const toAge = (time: number) => Math.max(0, at - time) / 1000
     const content: FullTopology | SummarizedTopology = {
-      ...(isSummary ? summarizeTopology(selected) : { links: links.slice(0, MAX_LINKS), nodes }),
+      ...(isSummary ? summarizeTopology(selected) : { links: links.slice(0, MAX_LINKS), nodes, faults }),
       lossyPaths: lossyPaths.slice(0, isSummary ? MAX_SUMMARY_LINKS : MAX_LOSSY_PATHS),
       counts: {
         nodes: nodes.length,
@@ -73,10 +73,15 @@ function selectHosts(all: AssessedTopology, matches: (hostname: string) => boole
     matches(hostname) || (peerHostname !== null && matches(peerHostname))
   const links = all.links.filter(isSelected)
   const ends = new Set(links.flatMap(({ hostname, peerHostname }) => [hostname, peerHostname]))
+  const nodes = all.nodes.filter(({ hostname }) => ends.has(hostname) || matches(hostname))
+  const alertIds = new Set(
+    [...nodes, ...links].flatMap(({ problems }) => problems.map(({ alertId }) => alertId)),
+  )
   return {
     ...all,
-    nodes: all.nodes.filter(({ hostname }) => ends.has(hostname) || matches(hostname)),
+    nodes,
     links,
+    faults: all.faults.filter(({ alertId }) => alertIds.has(alertId)),
     loosePorts: all.loosePorts.filter(isSelected),
     lossyPaths: all.lossyPaths.filter(isSelected),
   }

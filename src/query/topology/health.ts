@@ -5,16 +5,19 @@ import type { Alert, StoredCondition } from '../../detect/definitions/alerts/ale
 import { locateLoss } from '../../network/loss/locate.ts'
 import { PlaceIndex } from '../../network/loss/places.ts'
 import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
+import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import {
   findWorstState,
   type LinkState,
   type LossyPath,
   type NodeLevel,
+  type TopologyFault,
   type TopologyLink,
   type TopologyNode,
   type TopologyProblem,
 } from '../definitions/topology.ts'
+import { bindLossExplainer, toFault } from './faults.ts'
 import {
   type CabledNode,
   joinKey,
@@ -39,6 +42,10 @@ export interface AssessedTopology {
   /** Ports without a known cable: those with a problem, and the busiest of each node. */
   readonly loosePorts: readonly TopologyLink[]
   readonly lossyPaths: readonly LossyPath[]
+  /** Worst first. */
+  readonly faults: readonly TopologyFault[]
+  /** True if an open alert accounts for the loss. */
+  readonly isExplained: (path: LossyPath) => boolean
   /** The conditions and affected nodes that did not fit in their alerts, and so cannot be placed. */
   readonly omittedConditions: number
   readonly truncatedHosts: readonly string[]
@@ -101,6 +108,8 @@ export function assessTopology(
     }),
     loosePorts: [...graph.nodes.keys()].flatMap((name) => listLoosePorts(name, placer, current.get(name))),
     lossyPaths: listLossyPaths(lossyProbes),
+    faults: alerts.toSorted(compareBySeverity).map(toFault),
+    isExplained: bindLossExplainer(alerts),
     omittedConditions: alerts.reduce(
       (sum, { omitted = 0, omittedNodes = 0 }) => sum + omitted + omittedNodes,
       0,
@@ -108,6 +117,10 @@ export function assessTopology(
     truncatedHosts: graph.truncatedHosts,
   }
 }
+
+/** Worst first, and then the newest. */
+const compareBySeverity = (a: Alert, b: Alert): number =>
+  SEVERITIES.indexOf(b.severity) - SEVERITIES.indexOf(a.severity) || Number(b.id) - Number(a.id)
 
 /** Assigns each finding to the cables that it names, or else to its node. */
 class FindingPlacer {

@@ -14,7 +14,13 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
-import { CABLE_STATES, NODE_LEVELS, PROBLEM_SOURCES, SLOW_TOPOLOGY_PARTS } from '../definitions/topology.ts'
+import {
+  CABLE_STATES,
+  FAULT_ROLES,
+  NODE_LEVELS,
+  PROBLEM_SOURCES,
+  SLOW_TOPOLOGY_PARTS,
+} from '../definitions/topology.ts'
 
 const describe = (schema: JsonSchema, description: string): JsonSchema => ({ ...schema, description })
 const describeList = (fields: object, titles: Readonly<Record<string, string>>, description: string) =>
@@ -43,6 +49,28 @@ const problems = describe(
 export const NODE_TITLES = { hostname: 'Hostname', problems: 'Node Problem' }
 const percent = withFormat(nullableNumberSchema, 'percent')
 
+const linkFields = {
+  hostname: stringSchema,
+  interface: stringSchema,
+  peerHostname: describe(nullableStringSchema, 'null in a summary, for a port without a known neighbor'),
+  peerInterface: nullableStringSchema,
+  state,
+  reason: stringSchema,
+  since: nullableTimestampSchema,
+  bitsPerSecond: describe(
+    withFormat(nullableNumberSchema, 'bits-per-second'),
+    'In the busier direction; null if unknown',
+  ),
+  utilization: describe(percent, "Percent of the port's speed; null if unknown"),
+  problems,
+}
+const lossyPathFields = {
+  hostname: stringSchema,
+  peerHostname: nullableStringSchema,
+  target: stringSchema,
+  lossPercent: numberSchema,
+}
+
 /** Describes the types in query/definitions/topology.ts. */
 export const TOPOLOGY_SCHEMA: ResultSchema = {
   name: 'links',
@@ -56,21 +84,7 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
     utilization: 'Util',
     reason: 'Reason',
   }),
-  fields: {
-    hostname: stringSchema,
-    interface: stringSchema,
-    peerHostname: describe(nullableStringSchema, 'null in a summary, for a port without a known neighbor'),
-    peerInterface: nullableStringSchema,
-    state,
-    reason: stringSchema,
-    since: nullableTimestampSchema,
-    bitsPerSecond: describe(
-      withFormat(nullableNumberSchema, 'bits-per-second'),
-      'In the busier direction; null if unknown',
-    ),
-    utilization: describe(percent, "Percent of the port's speed; null if unknown"),
-    problems,
-  },
+  fields: linkFields,
   extraFields: {
     nodes: describeList(
       {
@@ -87,11 +101,25 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
       NODE_TITLES,
       'Not with `summary`',
     ),
+    faults: describeList(
+      {
+        alertId: stringSchema,
+        summary: stringSchema,
+        cause: nullableStringSchema,
+        culprit: describe(nullableStringSchema, 'The node to repair; null if only effects are known'),
+        victims: createArraySchema(stringSchema),
+        lostPaths: describe(createArraySchema(createArraySchema(stringSchema)), 'Up to 6 pairs of ends'),
+        isSevere: describe(booleanSchema, 'true if traffic is or may be lost'),
+      },
+      { alertId: 'Alert', culprit: 'Culprit', summary: 'Summary' },
+      'Not with `summary`: the open alerts, worst first',
+    ),
     groups: describeList(
       {
         tier,
         hostname: describe(nullableStringSchema, 'null for several nodes'),
         levels: createCountsSchema(NODE_LEVELS),
+        roles: createCountsSchema(FAULT_ROLES),
         worstHostname: stringSchema,
         reason: stringSchema,
       },
@@ -106,17 +134,26 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
         state,
         hostname: stringSchema,
         reason: stringSchema,
+        alertId: nullableStringSchema,
       },
       { hostname: 'Hostname', state: 'State', reason: 'Reason' },
       'Only with `summary`: the worst link between two groups, which `from` and `to` index',
     ),
+    groupPaths: describe(
+      createArraySchema(createCountsSchema(['from', 'to'])),
+      'Only with `summary`: up to 6 pairs of groups that have lost traffic between them',
+    ),
+    unexplained: describe(
+      createObjectSchema({
+        links: createArraySchema(createObjectSchema(linkFields)),
+        linkCount: numberSchema,
+        lossyPaths: createArraySchema(createObjectSchema(lossyPathFields)),
+        lossyPathCount: numberSchema,
+      }),
+      'Only with `summary`: the 5 worst link problems and lossy paths that no open alert accounts for',
+    ),
     lossyPaths: describeList(
-      {
-        hostname: stringSchema,
-        peerHostname: nullableStringSchema,
-        target: stringSchema,
-        lossPercent: numberSchema,
-      },
+      lossyPathFields,
       { hostname: 'Hostname', peerHostname: 'Peer Hostname', target: 'Target', lossPercent: 'Loss' },
       'The worst end-to-end probe loss between two nodes; up to 100, or 5 with `summary`',
     ),

@@ -1,5 +1,7 @@
 import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
 import {
+  assignFaultRoles,
+  type FaultRole,
   findWorstState,
   type GroupLink,
   NODE_LEVELS,
@@ -10,6 +12,7 @@ import {
   type TopologyLink,
   type TopologyNode,
 } from '../definitions/topology.ts'
+import { MAX_LOST_PATHS } from './faults.ts'
 import { type AssessedTopology, compareByLoad } from './health.ts'
 
 export const MAX_SUMMARY_LINKS = 5
@@ -24,8 +27,16 @@ export function summarizeTopology({
   nodes,
   links,
   loosePorts,
-}: AssessedTopology): Pick<SummarizedTopology, 'links' | 'groups' | 'groupLinks'> {
-  const members = groupNodes(nodes, links)
+  lossyPaths,
+  faults,
+  isExplained,
+}: AssessedTopology): Pick<
+  SummarizedTopology,
+  'links' | 'groups' | 'groupLinks' | 'groupPaths' | 'unexplained'
+> {
+  const severe = faults.filter(({ isSevere }) => isSevere)
+  const roles = assignFaultRoles(severe)
+  const members = groupNodes(nodes, links, roles)
   const indexes = new Map(members.flatMap((group, i) => group.map(({ hostname }) => [hostname, i] as const)))
   const listEnds = (link: TopologyLink) =>
     [indexes.get(link.hostname)!, indexes.get(link.peerHostname!)!].sort((a, b) => a - b)
@@ -35,18 +46,46 @@ export function summarizeTopology({
       const worst = all.find((link) => link.state === state)!
       const [from, to] = listEnds(worst) as [number, number]
       const hostname = worst.problems[0]?.hostname ?? worst.hostname
-      return { from, to, links: all.length, state, hostname, reason: worst.reason }
+      return {
+        from,
+        to,
+        links: all.length,
+        state,
+        hostname,
+        reason: worst.reason,
+        alertId: findAlertId(worst),
+      }
     },
   )
   const notable = [...links, ...loosePorts].filter(
     (link) => link.state !== 'up' || link.bitsPerSecond !== null,
   )
+  const paths = severe
+    .flatMap(({ lostPaths }) => lostPaths)
+    .map((ends) => ends.flatMap((name) => indexes.get(name) ?? []).sort((a, b) => a - b))
+    .flatMap(([from, to]) => (from === undefined || to === undefined || from === to ? [] : { from, to }))
+  notable.sort(compareByTrouble)
+  const otherLinks = notable.filter((link) => link.state !== 'up' && findAlertId(link) === null)
+  const otherPaths = lossyPaths.filter((path) => !isExplained(path))
   return {
-    links: notable.sort(compareByTrouble).slice(0, MAX_SUMMARY_LINKS),
-    groups: members.map(toGroup),
+    links: notable.slice(0, MAX_SUMMARY_LINKS),
+    groups: members.map((group) => toGroup(group, roles)),
     groupLinks,
+    groupPaths: [...new Map(paths.map((path) => [`${path.from} ${path.to}`, path])).values()].slice(
+      0,
+      MAX_LOST_PATHS,
+    ),
+    unexplained: {
+      links: otherLinks.slice(0, MAX_SUMMARY_LINKS),
+      linkCount: otherLinks.length,
+      lossyPaths: otherPaths.slice(0, MAX_SUMMARY_LINKS),
+      lossyPathCount: otherPaths.length,
+    },
   }
 }
+
+const findAlertId = ({ problems }: TopologyLink): string | null =>
+  problems.find(({ alertId }) => alertId !== null)?.alertId ?? null
 
 const hasFaults = ({ problems }: TopologyLink) => problems.some(({ name }) => name !== 'utilization')
 
@@ -60,13 +99,24 @@ export const compareByTrouble = (a: TopologyLink, b: TopologyLink): number =>
 const rankLevel = ({ level }: TopologyNode) => NODE_LEVELS.indexOf(level)
 const capTier = ({ tier }: TopologyNode) => (tier === null ? null : Math.min(tier, MAX_TIER))
 
-function groupNodes(nodes: readonly TopologyNode[], links: readonly TopologyLink[]): TopologyNode[][] {
+type Roles = ReadonlyMap<string, FaultRole>
+
+function groupNodes(
+  nodes: readonly TopologyNode[],
+  links: readonly TopologyLink[],
+  roles: Roles,
+): TopologyNode[][] {
   const linkTrouble = new Map<string | null, number>()
   for (const { hostname, peerHostname, state } of links)
     for (const name of [hostname, peerHostname])
       linkTrouble.set(name, (linkTrouble.get(name) ?? 0) + rankLinkState(state))
-  // Having no agent is not a problem.
-  const rankOwn = (node: TopologyNode) => (node.level === 'unknown' ? 0 : rankLevel(node))
+  // A culprit comes before its victims. Having no agent is not a problem.
+  const rankOwn = (node: TopologyNode) =>
+    roles.get(node.hostname) === 'culprit'
+      ? NODE_LEVELS.length
+      : node.level === 'unknown'
+        ? 0
+        : rankLevel(node)
   const rankLinks = ({ hostname }: TopologyNode) => linkTrouble.get(hostname) ?? 0
   return [...Map.groupBy(nodes, capTier).values()].flatMap((tier) => {
     if (tier.length <= MAX_UNGROUPED_NODES) return tier.map((node) => [node])
@@ -79,13 +129,15 @@ function groupNodes(nodes: readonly TopologyNode[], links: readonly TopologyLink
   })
 }
 
-function toGroup(members: readonly TopologyNode[]): NodeGroup {
+function toGroup(members: readonly TopologyNode[], roles: Roles): NodeGroup {
   const worst = members.reduce((a, b) => (rankLevel(b) > rankLevel(a) ? b : a))
   const count = (level: NodeLevel) => members.filter((node) => node.level === level).length
+  const countRole = (role: FaultRole) => members.filter(({ hostname }) => roles.get(hostname) === role).length
   return {
     tier: capTier(worst),
     hostname: members.length === 1 ? worst.hostname : null,
     levels: { good: count('good'), unknown: count('unknown'), warning: count('warning'), bad: count('bad') },
+    roles: { culprit: countRole('culprit'), victim: countRole('victim') },
     worstHostname: worst.hostname,
     reason: describeNode(worst),
   }

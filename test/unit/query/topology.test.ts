@@ -284,6 +284,85 @@ it('summarizes 1,000 nodes in a few groups, with the troubled ones singly', asyn
   expect(JSON.stringify(result).length).toBeLessThan(10_000)
 })
 
+describe('faults', () => {
+  const PATH = { name: 'reachability', scope: 'path', interface: undefined } as const
+  const outage = createAlert('7', NOW, {
+    hostname: 'leaf03',
+    summary: 'leaf03 advertises no VNI; affects server03',
+    cause: { hostname: 'leaf03', text: 'removed: advertise-all-vni', time: NOW },
+    affected: ['server03', 'server04', 'leaf03'],
+    losses: [{ from: ['server01', 'server02'], to: ['server03', 'server04'] }],
+    conditions: [createCondition(NOW, { ...PATH, hostname: 'leaf01' })],
+  })
+
+  it('have a culprit, victims and lost paths, and a healthy node that drops packets is a victim', async () => {
+    const fabric = new FakeFabric()
+    fabric.alerts.push(outage)
+    expect((await fabric.query()).faults).toMatchObject([
+      {
+        culprit: 'leaf03',
+        cause: 'leaf03 removed: advertise-all-vni',
+        victims: ['server03', 'server04', 'leaf01'],
+        lostPaths: [
+          ['server01', 'server03'],
+          ['server01', 'server04'],
+          ['server02', 'server03'],
+          ['server02', 'server04'],
+        ],
+      },
+    ])
+  })
+
+  it.each([
+    ['only a path has failed', { cause: undefined, conditions: [createCondition(NOW, PATH)] }],
+    ['the fault has ended', { clearedAt: NOW }],
+  ])('blame no node if %s', async (_, fields) => {
+    const fabric = new FakeFabric()
+    fabric.alerts.push(createAlert('1', NOW, fields))
+    expect((await fabric.query()).faults).toMatchObject([{ culprit: null }])
+  })
+
+  it('show their culprit singly in the summary of a large tier, however many victims it has', async () => {
+    const fabric = new FakeFabric({ spines: 2, leaves: 20, servers: 20, exits: 0 })
+    const affected = ['leaf01', 'leaf02', 'leaf04', 'leaf05', 'leaf06']
+    fabric.alerts.push({ ...outage, affected, losses: [{ from: ['server20'], to: affected }] })
+    const { groups, groupPaths } = await fabric.query({ summary: true })
+    const names = groups.map(({ hostname, tier }) => hostname ?? `tier ${tier}`)
+    expect(
+      groups.flatMap(({ roles }, i) => (roles!.culprit + roles!.victim > 0 ? [[names[i], roles]] : [])),
+    ).toEqual([
+      ['leaf01', { culprit: 0, victim: 1 }],
+      ['leaf02', { culprit: 0, victim: 1 }],
+      ['leaf03', { culprit: 1, victim: 0 }],
+      ['tier 1', { culprit: 0, victim: 3 }],
+    ])
+    expect(groupPaths!.map(({ from, to }) => `${names[from]}, ${names[to]}`)).toEqual([
+      ...['leaf01, tier 0', 'leaf02, tier 0', 'tier 1, tier 0'],
+    ])
+  })
+
+  it('do not hide the links and the probe loss that none of them accounts for', async () => {
+    const fabric = new FakeFabric()
+    for (const hostname of ['leaf01', 'leaf02', 'leaf03'])
+      for (const port of ['swp51', 'swp52'])
+        fabric.add('link', hostname, { interface: port, state: 'down' }).fail({ hostname, interface: port })
+    fabric.alerts.push({ ...outage, id: '9' })
+    fabric.add('bgp', 'leaf04', { peerName: 'swp52', state: 'failed' })
+    for (const targetHostname of ['server03', 'server02'])
+      fabric.add('probe', 'server01', { target: '10.1.0.1', targetHostname, state: 'down' })
+    const { unexplained, groupLinks } = await fabric.query({ summary: true })
+    expect(unexplained).toMatchObject({
+      links: [{ hostname: 'leaf04', state: 'failed' }],
+      linkCount: 1,
+      lossyPaths: [{ peerHostname: 'server02' }],
+      lossyPathCount: 1,
+    })
+    expect(groupLinks.filter(({ state }) => state === 'down').map(({ alertId }) => alertId)).toEqual([
+      ...'123456',
+    ])
+  })
+})
+
 describe('the shared cache', () => {
   const share = (fabric: FakeFabric) => {
     // The log of this fake is never continuous, so each query reads the tables again.
