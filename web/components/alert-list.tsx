@@ -1,5 +1,6 @@
 import { formatAge } from '../../src/base/text/format/duration.ts'
 import { type ApiAlert, isOpen, isSevere } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import { describeVictims } from '../lib/alert-victims.ts'
 import { useReferenceTime } from '../lib/time.ts'
 import { AcknowledgeForm } from '../pages/alerts/acknowledge.tsx'
 import { Age } from './age.tsx'
@@ -61,23 +62,32 @@ export function AlertList({ label, alerts }: AlertListProps) {
   return (
     <ul class="alert-list" aria-label={label}>
       {alerts.map((alert) => (
-        <li key={alert.id}>
-          <StatusIcon level={getAlertLevel(alert)} />
-          <div>
-            <PageLink to={`/alerts/${alert.id}`} class="alert-summary">
-              {alert.summary}
-            </PageLink>
-            {alert.cause && (
-              <p>
-                <span class="muted">Probable cause:</span> {alert.cause.hostname} {alert.cause.text}
-              </p>
-            )}
-            <AlertFacts alert={alert} />
-          </div>
-          <AcknowledgeForm alert={alert} />
-        </li>
+        <AlertEntry key={alert.id} alert={alert} />
       ))}
     </ul>
+  )
+}
+
+/** Says who lost what, what failed, and why, in that order. */
+function AlertEntry({ alert }: { readonly alert: ApiAlert }) {
+  const victims = describeVictims(alert)
+  return (
+    <li>
+      <StatusIcon level={getAlertLevel(alert)} />
+      <div>
+        <PageLink to={`/alerts/${alert.id}`} class="alert-summary">
+          {victims ?? alert.summary}
+        </PageLink>
+        {victims !== undefined && <p>{alert.fault}</p>}
+        {alert.cause && (
+          <p>
+            <span class="muted">Probable cause:</span> {alert.cause.hostname} {alert.cause.text}
+          </p>
+        )}
+        <AlertFacts alert={alert} />
+      </div>
+      <AcknowledgeForm alert={alert} />
+    </li>
   )
 }
 

@@ -27,7 +27,7 @@ const FAULTS = [
 
 /** Each page, with a text that shows that it is complete. */
 const PAGES = {
-  overview: ['/', 'Worst links'],
+  overview: ['/', 'Busiest links'],
   alerts: ['/alerts', 'Alerts'],
   outages: ['/outages?span=15m', 'Unknown'],
   topology: ['/topology', 'spine02'],

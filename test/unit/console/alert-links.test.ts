@@ -19,7 +19,7 @@ test('links to the checks, the ports of the cause first, the topology, a trace a
   ]
   expect(listUrls({ conditions })).toEqual([
     ...['/validation/mtu', '/validation/bgp', '/validation/reachability'],
-    ...['/node leaf01 swp51', '/node spine01 swp1', '/topology leaf01', '/trace leaf02 10.0.0.5 red'],
+    ...['/node leaf01 swp51', '/node spine01 swp1', '/topology 1', '/trace leaf02 10.0.0.5 red'],
     '/compare 2026-11-23T14:59:00Z 2026-11-23T15:00:10Z',
   ])
 })
@@ -27,7 +27,7 @@ test('links to the checks, the ports of the cause first, the topology, a trace a
 test('links to the node of a cause that has no condition', () => {
   const cause = { hostname: 'leaf02', text: 'config removed', time: createAlert().since - 120 }
   expect(listUrls({ cause })).toEqual([
-    ...['/validation/mtu', '/node leaf02', '/node leaf01 swp51', '/topology leaf02'],
+    ...['/validation/mtu', '/node leaf02', '/node leaf01 swp51', '/topology 1'],
     '/compare 2026-11-23T14:57:00Z 2026-11-23T15:00:10Z',
   ])
 })

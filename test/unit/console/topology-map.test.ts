@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
 import type { NodeGroup, TopologyLink } from '../../../src/query/definitions/topology.ts'
 import { routeLinks } from '../../../web/pages/topology/curves.ts'
+import { markFaults, selectFaultArea } from '../../../web/pages/topology/fault-view.ts'
+import type { Area } from '../../../web/pages/topology/geometry.ts'
 import { toGraph } from '../../../web/pages/topology/graph.ts'
-import { type Area, layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
+import { layOutTopology } from '../../../web/pages/topology/layout.ts'
 import { annotateLines } from '../../../web/pages/topology/port-labels.ts'
 import { listCaveats, listDestinations } from '../../../web/pages/topology/problems.ts'
-import { layOutSummary, SUMMARY_HEIGHT_PX } from '../../../web/pages/topology/summary-layout.ts'
+import { layOutSummary } from '../../../web/pages/topology/summary-layout.ts'
 
 const overlaps = (a: Area, b: Area) =>
   a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height
@@ -36,12 +38,7 @@ describe('port labels', () => {
     )
     const layout = layOutTopology(tiers, bundles, width)
     const { labels } = annotateLines(routeLinks(bundles, layout), layout, scale, selected)
-    const boxes = [...layout.positions.values()].map((point) => ({
-      ...point,
-      width: layout.nodeWidth,
-      height: NODE_HEIGHT_PX,
-    }))
-    expect(findOverlaps([...labels, ...boxes])).toEqual([])
+    expect(findOverlaps([...labels, ...layout.boxes.values()])).toEqual([])
     return { labels, portCount: 2 * bundles.length }
   }
   const CROWDED = { spines: 4, leaves: 16, servers: 0, exits: 0 }
@@ -72,12 +69,13 @@ it.each([310, 600])('fits the largest summary in a card of %d pixels', (width) =
       (hostname): NodeGroup => ({ tier, hostname, levels, worstHostname: 'a', reason: '' }),
     ),
   )
-  const areas = layOutSummary(groups, width)
+  const { boxes, height } = layOutSummary(groups, width)
+  const areas = [...boxes.values()]
   expect(findOverlaps(areas)).toEqual([])
   for (const area of areas) {
     expect(area.x).toBeGreaterThanOrEqual(-0.001)
     expect(area.x + area.width).toBeLessThanOrEqual(width + 0.001)
-    expect(area.y + area.height).toBeLessThanOrEqual(SUMMARY_HEIGHT_PX)
+    expect(area.y + area.height).toBeLessThanOrEqual(height)
   }
 })
 
@@ -108,11 +106,47 @@ it('groups and names the racks by the labels site and rack', () => {
   const tiers = new Map(Object.keys(racks).map((name) => [name, Number(name.startsWith('leaf'))]))
   const layout = layOutTopology(tiers, [], 1200, (name) => ({ site: 'ams', rack: racks[name]! }))
   const listMembers = (area: Area) =>
-    [...layout.positions].flatMap(([name, at]) =>
-      overlaps(area, { ...at, width: 1, height: 1 }) ? name : [],
-    )
+    [...layout.boxes].flatMap(([name, box]) => (overlaps(area, box) ? name : []))
   expect(layout.racks.map((rack) => [rack.name, ...listMembers(rack)])).toEqual([
     ['ams / r1', 'leaf2', 'server1'],
     ['ams / r2', 'leaf1', 'leaf3'],
   ])
+})
+
+describe('a fault on the map', () => {
+  const names = ['spine01', 'leaf01', 'leaf02', 'leaf03', 'server01', 'db']
+  const nodes = names.map((hostname) => ({ hostname, agentStatus: 'Fresh', problems: [] }))
+  const links = names
+    .slice(1, 4)
+    .map((hostname) => ({ hostname, peerHostname: 'spine01', state: 'up', problems: [] }))
+  const graph = toGraph({ nodes, links } as never)
+  const host = { hostname: 'db', problems: [], endpoints: [{ name: 'db', address: '10.1.0.9' }] }
+  const withHost = { ...graph, nodes: new Map([...graph.nodes, ['db', host as never]]) }
+  const fault = {
+    ...{ alertId: '1', summary: '', cause: null, isSevere: true },
+    culprit: 'leaf01',
+    victims: ['10.1.0.9', '10.9.9.9'],
+    lostPaths: [
+      ['server01', '10.1.0.9'],
+      ['server01', '10.9.9.9'],
+    ] as const,
+  }
+
+  it('marks an address on the node that stands for it, and a culprit as such even if it is also a victim', () => {
+    const { roles, lostPaths } = markFaults(
+      [fault, { ...fault, culprit: null, victims: ['leaf01'] }],
+      withHost,
+    )
+    expect(Object.fromEntries(roles)).toEqual({ leaf01: 'culprit', db: 'victim' })
+    expect(lostPaths.map(({ hosts }) => hosts)).toEqual([['db', 'server01']])
+  })
+
+  it("narrows a large network to the fault's nodes and the culprit's neighbors", () => {
+    expect([...selectFaultArea(withHost, fault).nodes.keys()]).toEqual([
+      'spine01',
+      'leaf01',
+      'server01',
+      'db',
+    ])
+  })
 })

@@ -7,7 +7,7 @@ import {
   type TopologyRows,
 } from '../../../src/query/topology/graph.ts'
 import { inferTiers } from '../../../src/query/topology/tiers.ts'
-import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
+import { layOutTopology } from '../../../web/pages/topology/layout.ts'
 
 const NO_ROWS: TopologyRows = {
   agents: [],
@@ -137,22 +137,22 @@ describe('the topology layout', () => {
     ['two pairs of switches', { spines: 2, leaves: 2, servers: 0, exits: 0 }, 1232],
     ['switches without a server', { spines: 2, leaves: 6, servers: 0, exits: 0 }, 1232],
   ])('of %s puts spines above leaves above servers, without overlaps', (_, sizes, width) => {
-    const { levels: tiers, positions, nodeWidth, height } = layOut(fabric(sizes), width)
+    const { levels: tiers, boxes, height } = layOut(fabric(sizes), width)
     const roles = { spine: 2, leaf: 1, exit: 1, server: 0 }
     for (const [name, tier] of tiers)
       expect([name, tier]).toEqual([name, roles[name.replace(/\d+/, '') as 'leaf']])
-    const all = [...positions.values()]
+    const all = [...boxes.values()]
     expect(all).toHaveLength(tiers.size)
-    for (const { x, y } of all) {
+    for (const { x, y, ...size } of all) {
       expect(x).toBeGreaterThanOrEqual(0)
-      expect(x + nodeWidth).toBeLessThanOrEqual(width)
-      expect(y + NODE_HEIGHT_PX).toBeLessThanOrEqual(height)
+      expect(x + size.width).toBeLessThanOrEqual(width)
+      expect(y + size.height).toBeLessThanOrEqual(height)
     }
     const overlapping = all.filter((a, i) =>
-      all.slice(i + 1).some((b) => Math.abs(a.x - b.x) < nodeWidth && Math.abs(a.y - b.y) < NODE_HEIGHT_PX),
+      all.slice(i + 1).some((b) => Math.abs(a.x - b.x) < a.width && Math.abs(a.y - b.y) < a.height),
     )
     expect(overlapping).toEqual([])
-    const y = (name: string) => positions.get(name)!.y
+    const y = (name: string) => boxes.get(name)!.y
     expect(y('spine01')).toBeLessThan(y('leaf01'))
     if (sizes.servers > 0) expect(y('leaf01')).toBeLessThan(y('server01'))
   })
@@ -186,25 +186,14 @@ describe('the topology layout', () => {
       fc.property(cabling, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
         const {
           levels: tiers,
-          positions,
+          boxes,
           height,
         } = layOut({ ...NO_ROWS, cables: ends.map((end) => cable(...end)) }, width)
-        expect([...positions.keys()].sort()).toEqual([...tiers.keys()].sort())
-        for (const { x, y } of positions.values())
-          expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
+        expect([...boxes.keys()].sort()).toEqual([...tiers.keys()].sort())
+        for (const { x, y } of boxes.values()) expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
       }),
       { numRuns: 500, examples: [[[['node1', 'swp1', 'node2', 'swp1']], 0]] },
     )
-  })
-
-  it('keeps the lines of one spine clear of the other spines', () => {
-    const { positions, nodeWidth } = layOut(fabric({ spines: 5, leaves: 8, servers: 8, exits: 0 }), 358)
-    const spines = [...positions].flatMap(([name, position]) => (name.startsWith('spine') ? [position] : []))
-    expect(new Set(spines.map(({ y }) => y)).size).toBe(2)
-    const crossed = spines.flatMap((upper) =>
-      spines.filter((lower) => lower.y > upper.y && Math.abs(lower.x - upper.x) < nodeWidth / 2),
-    )
-    expect(crossed).toEqual([])
   })
 
   it('excludes the management network from the tiers', () => {
@@ -220,8 +209,8 @@ describe('the topology layout', () => {
   })
 
   it('handles a network without cables', () => {
-    const { positions } = layOut({ ...NO_ROWS, agents: agents('leaf01', 'leaf02') }, 1232)
-    expect([...positions.keys()]).toEqual(['leaf01', 'leaf02'])
+    const { boxes } = layOut({ ...NO_ROWS, agents: agents('leaf01', 'leaf02') }, 1232)
+    expect([...boxes.keys()]).toEqual(['leaf01', 'leaf02'])
     expect(layOut(NO_ROWS, 1232).height).toBe(0)
   })
 })

@@ -104,6 +104,20 @@ test.each<[string, Partial<VerdictInputs>, string]>([
   ])
 })
 
+test('the overview leaves to the alerts what they account for, and names the rest', () => {
+  const conditions = [
+    createCondition(),
+    createCondition({ source: 'event', scope: 'node', hostname: 'leaf01' }),
+  ]
+  const evaluation = createEvaluation({ checks: [toResult('mtu', 'failed'), toResult('bgp', 'failed')] })
+  const listFindings = (state: 'firing' | 'resolved') => {
+    const alerts = pollAlerts({ alerts: [createAlert({ conditions, state })], evaluation })
+    return evaluateNetwork({ alerts, agents: pollAgents('Rotten', 'Rotten') }, true).findings
+  }
+  expect(listFindings('firing')).toEqual(['1 alert firing', '1 check failed: bgp', '1 agent rotten: leaf02'])
+  expect(listFindings('resolved')).toEqual(['2 checks failed: mtu, bgp', '2 agents rotten: leaf01, leaf02'])
+})
+
 test('a failed check is a warning only if its alerts are', () => {
   const alerts = [createAlert({ severity: 'WARNING', conditions: [createCondition({ name: 'ntp' })] })]
   const getLevel = (...failed: string[]) => {

@@ -81,7 +81,7 @@ export function listAlertLinks(alert: ApiAlert): AlertLink[] {
         .toSorted((a, b) => Number(b.hostname === center) - Number(a.hostname === center))
         .map((condition) => toNodeLink(condition.hostname, condition.interface)),
     ]),
-    { label: 'Topology', path: '/topology', params: { find: center } },
+    { label: 'Show on the map', path: '/topology', params: { alert: alert.id } },
     ...keepFirst(onNodes.flatMap(toTraceLink)),
     { label: 'Compare before and after', path: '/compare', params: getOnsetRange(alert) },
   ]

@@ -7,7 +7,7 @@ import { OverviewCard } from './overview-card.tsx'
 
 const POLL_INTERVAL_MS = 30_000
 const HOUR_MS = 3_600_000
-const MAX_LISTED = 8
+const MAX_LISTED = 5
 
 /** Lists the key changes of the last hour. */
 export function ChangesCard() {

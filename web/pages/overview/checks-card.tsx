@@ -1,5 +1,7 @@
 import type { ComponentChildren } from 'preact'
-import type { ApiCheckResult } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
+import type { ApiAlert, ApiCheckResult } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { listAlertsOfCheck } from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { toDisplayName } from '../../lib/query-catalog.ts'
 import { useLocation } from '../../lib/router.ts'
@@ -15,17 +17,26 @@ const LEVELS: Readonly<Record<ApiCheckResult['verdict'], StatusLevel>> = {
 
 interface ChecksCardProps {
   readonly results: readonly ApiCheckResult[]
+  readonly alerts: readonly ApiAlert[]
   /** False if the results are only the last known ones. */
   readonly isCurrent: boolean
   /** Shown if there are no results. */
   readonly children: ComponentChildren
 }
 
-/** Shows the result of each check that applies to the network, beside its results of the last day. */
-export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
+/**
+ * Shows the result of each check that applies to the network, beside its results of the last day. The checks
+ * whose failures are in the open alerts share one row.
+ */
+export function ChecksCard({ results, alerts, isCurrent, children }: ChecksCardProps) {
   const { around } = useLocation()
   const { strips, warnings } = useCheckHistory(around)
-  const sorted = results.toSorted((a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict))
+  const alerted = results.filter(
+    ({ check, verdict }) => isCurrent && verdict === 'failed' && listAlertsOfCheck(check, alerts).length > 0,
+  )
+  const sorted = results
+    .filter((result) => !alerted.includes(result))
+    .sort((a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict))
   const hasStrips = results.some(({ check }) => strips.has(check))
   return (
     <OverviewCard title="Checks" to="/validation" linkText="All checks">
@@ -33,6 +44,20 @@ export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
         children
       ) : (
         <>
+          {alerted.length > 0 && (
+            <p class="overview-alerted">
+              <StatusIcon level="bad" />
+              <span>
+                {pluralize(alerted.length, 'check')} failed, as the alerts say:{' '}
+                {alerted.map(({ check }, i) => (
+                  <span key={check}>
+                    {i > 0 && ', '}
+                    <PageLink to={`/validation/${check}`}>{toDisplayName(check)}</PageLink>
+                  </span>
+                ))}
+              </span>
+            </p>
+          )}
           <ul class="overview-checks" aria-label="Checks">
             {sorted.map((result) => (
               <li key={result.check}>

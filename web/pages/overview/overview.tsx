@@ -2,8 +2,6 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import {
   type AlertsResponse,
-  isFullyEvaluated,
-  isOpen,
   isOutdated,
   listDoubts,
 } from '../../../src/detect/definitions/alerts/api-alerts.ts'
@@ -15,7 +13,6 @@ import {
   selectCheckResults,
 } from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type PollState, useSession } from '../../lib/api.ts'
@@ -23,11 +20,14 @@ import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
+import { TopologySummary } from '../topology/topology-summary.tsx'
+import { useTopologySummary } from '../topology/use-topology.ts'
 import { AgentsCard } from './agents-card.tsx'
+import { AlertsCard } from './alerts-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
 import { Coverage } from './coverage.tsx'
-import { LinkCards } from './link-cards.tsx'
+import { BusiestLinksCard } from './link-rows.tsx'
 import { OverviewCard } from './overview-card.tsx'
 import { ServersCard } from './servers-card.tsx'
 
@@ -36,7 +36,6 @@ const CLUSTER_POLL_INTERVAL_MS = 5000
 const CHECKS_RETRY_INTERVAL_MS = 60_000
 /** `check all` takes 14 s at 1,000 nodes and delays other history queries, so there it waits for a click. */
 const MAX_AGENTS_CHECKED_UNASKED = 100
-const MAX_LISTED_ALERTS = 6
 /** With these warnings, all data of this server is old. */
 const STALE_STORE_CODES = ['stale', 'no-copy', 'no-writes', 'past-unknown']
 
@@ -47,9 +46,10 @@ export function OverviewPage() {
   const { administers } = useSession()
   const alerts = useAlerts()
   const agents = useQuery<AgentsResponse>(buildUrl(toRestPath('agents')), AGENTS_POLL_INTERVAL_MS, isPast)
+  const summary = useTopologySummary(around)
   const [requestedTime, setRequestedTime] = useState<string>()
   // Counting the paths of a large network takes a core for seconds, which the map needs first.
-  const [hasMap, setHasMap] = useState(false)
+  const hasMap = Boolean(summary.data ?? summary.error)
   const nodeCount = agents.data?.agents.length ?? 0
   const isLarge = nodeCount > MAX_AGENTS_CHECKED_UNASKED
   const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
@@ -61,7 +61,7 @@ export function OverviewPage() {
     !isOutdated(poll) &&
     (isPast || cluster.data?.state !== 'no writes') &&
     !listDoubts(poll.data).some(({ code }) => STALE_STORE_CODES.includes(code))
-  const verdict = evaluateNetwork(inputs)
+  const verdict = evaluateNetwork(inputs, true)
   const worstPoll = [alerts, agents].find(isOutdated) ?? alerts
   return (
     <>
@@ -86,12 +86,20 @@ export function OverviewPage() {
       <RequestFailure error={worstPoll.error} />
       <div class="overview">
         <div>
-          <AlertsCard poll={alerts} isPast={isPast} />
-          <LinkCards onLoaded={() => setHasMap(true)} />
-          <ChangesCard />
+          <AlertsCard poll={alerts} summary={summary} isPast={isPast} />
+          <OverviewCard title="Topology" to="/topology" linkText="Full map">
+            <TopologySummary summary={summary} />
+          </OverviewCard>
+          <div class="overview-pair">
+            <AgentsCard agents={agents.data?.agents} isCurrent={isCurrent(agents)} />
+            <ServersCard poll={isPast ? undefined : cluster} />
+          </div>
+          <BusiestLinksCard summary={summary} />
         </div>
         <div>
+          <ChangesCard />
           <ChecksCard
+            alerts={alerts.data?.alerts ?? []}
             results={selectCheckResults(inputs) ?? []}
             isCurrent={isCurrent(alerts) && (isPast || alerts.data?.evaluation?.current === true)}
           >
@@ -105,8 +113,6 @@ export function OverviewPage() {
               <p class="muted">No results</p>
             )}
           </ChecksCard>
-          <AgentsCard agents={agents.data?.agents} isCurrent={isCurrent(agents)} />
-          <ServersCard poll={isPast ? undefined : cluster} />
         </div>
       </div>
     </>
@@ -143,32 +149,5 @@ function VerdictBanner({
       </div>
       {!isOutdated(poll) && <LiveIndicator poll={poll} isOutdated={false} />}
     </section>
-  )
-}
-
-function AlertsCard({
-  poll,
-  isPast,
-}: {
-  readonly poll: PollState<AlertsResponse>
-  readonly isPast: boolean
-}) {
-  const { data, error } = poll
-  const open = data?.alerts.filter(isOpen) ?? []
-  const resolvedCount = (data?.alerts.length ?? 0) - open.length
-  return (
-    <OverviewCard title="Alerts" to="/alerts" linkText="All alerts">
-      {!data && (error ? <p class="muted">Unknown</p> : <LoadingIndicator />)}
-      {data && open.length === 0 && (
-        <p class="muted">
-          {describeNoAlerts(isPast, !isOutdated(poll) && isFullyEvaluated(data))}{' '}
-          {resolvedCount > 0 && <PageLink to="/alerts">{resolvedCount} recently resolved</PageLink>}
-        </p>
-      )}
-      {open.length > 0 && <AlertList label="Alerts" alerts={open.slice(0, MAX_LISTED_ALERTS)} />}
-      {open.length > MAX_LISTED_ALERTS && (
-        <PageLink to="/alerts">{open.length - MAX_LISTED_ALERTS} more open</PageLink>
-      )}
-    </OverviewCard>
   )
 }

@@ -4,6 +4,7 @@ import {
   type FullTopology,
   findWorstState,
   type LinkState,
+  type TopologyFault,
   type TopologyLink,
   type TopologyNode,
 } from '../../../src/query/definitions/topology.ts'
@@ -23,6 +24,8 @@ export interface LinkBundle extends HostPair {
   readonly links: readonly TopologyLink[]
   readonly state: LinkState
   readonly utilization: number | null
+  /** The open alerts that explain its problems. */
+  readonly faults: readonly TopologyFault[]
   /** True if it leads to a learned node. */
   readonly isLearned?: boolean
 }
@@ -32,7 +35,20 @@ export interface MapGraph {
   readonly bundles: readonly LinkBundle[]
 }
 
-export function toGraph({ nodes, links }: Pick<FullTopology, 'nodes' | 'links'>): MapGraph {
+/** Returns the faults that the problems of the links belong to. */
+export function listFaults(
+  links: readonly TopologyLink[],
+  faults: readonly TopologyFault[],
+): TopologyFault[] {
+  const ids = links.flatMap(({ problems }) => problems.flatMap(({ alertId }) => alertId ?? []))
+  return ids.length === 0 ? [] : faults.filter(({ alertId }) => ids.includes(alertId))
+}
+
+export function toGraph({
+  nodes,
+  links,
+  faults = [],
+}: Pick<FullTopology, 'nodes' | 'links' | 'faults'>): MapGraph {
   const byPair = Map.groupBy(links, ({ hostname, peerHostname }) =>
     [hostname, peerHostname].sort().join('\t'),
   )
@@ -46,6 +62,7 @@ export function toGraph({ nodes, links }: Pick<FullTopology, 'nodes' | 'links'>)
         hosts: [all[0]!.hostname, all[0]!.peerHostname!],
         links: all,
         state: findWorstState(all),
+        faults: listFaults(all, faults),
         utilization: known.length > 0 ? Math.max(...known) : null,
       }
     }),

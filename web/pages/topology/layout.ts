@@ -1,16 +1,24 @@
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import type { Labels } from '../../../src/base/text/net/labels.ts'
 import { buildNeighborMap, type HostPair } from '../../../src/base/text/net/neighbor-map.ts'
+import { type Area, CLEARANCE_PX, type Floor } from './geometry.ts'
 
 /** Must match topology.css. */
-export const NODE_HEIGHT_PX = 32
-const GAP_PX = 8
+const NODE_HEIGHT_PX = 32
+/** Lines pass between the nodes of a row, and turn between the rows of a grid. */
+const GAP_PX = 2 * CLEARANCE_PX
+const ROW_GAP_PX = 14
+const ROW_PITCH_PX = NODE_HEIGHT_PX + ROW_GAP_PX
+/** Above and below the nodes: room for arcs, for the icons on nodes, and for the names of racks. */
+export const MARGIN_PX = 44
 const MAX_TIER_SPACING_PX = 160
 const RACK_PADDING_PX = 12
-/** Space for link lines: between tiers, between leaves and their servers, and between racks. */
+/** Space for link lines: between tiers, between leaves and their servers, and around racks. */
 const TIER_GAP_PX = 104
 const LEAF_GAP_PX = 72
+const DENSE_LEAF_GAP_PX = 24
 const RACK_GAP_PX = 20
+const BAND_GAP_PX = 64
 /** A node's width is that of its name, plus padding, plus room for a status label. */
 const CHAR_WIDTH_PX = 8
 const LABEL_PADDING_PX = 20
@@ -25,27 +33,12 @@ const MAX_LEAVES_PER_RACK = 4
 /** More lines than this are unreadable. */
 export const MAX_DRAWN_LINKS = 300
 
-export interface Point {
-  readonly x: number
-  readonly y: number
-}
-
-export interface Area extends Point {
-  readonly width: number
-  readonly height: number
-}
-
 interface RackArea extends Area {
   /** From the labels `site` and `rack`; empty if there are none. */
   readonly name: string
 }
 
-export interface TopologyLayout {
-  /** The top-left corner of each node. */
-  readonly positions: ReadonlyMap<string, Point>
-  /** The bottom of each node's tier. Lines from upper rows run straight down to it before they curve. */
-  readonly bendY: ReadonlyMap<string, number>
-  readonly nodeWidth: number
+export interface TopologyLayout extends Floor<string> {
   /** The outline of each group of leaves and their servers. */
   readonly racks: readonly RackArea[]
   /** Servers are stacked in several rows. Their lines would overlap, so position alone shows their leaves. */
@@ -73,7 +66,7 @@ export function layOutTopology(
   availableWidth: number,
   getLabels: LabelGetter = () => undefined,
 ): TopologyLayout {
-  const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
+  const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * (RACK_PADDING_PX + RACK_GAP_PX))
   const lengths = [...tiers.keys()].map((name) => name.length).sort((a, b) => b - a)
   const longest = lengths[0] ?? 0
   const usual = lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)] ?? 0
@@ -88,7 +81,7 @@ export function layOutTopology(
     const nodeWidth = Math.min(
       NODE_WIDTH_PX.max,
       Math.max(NODE_WIDTH_PX.min, labelWidth + LABEL_PADDING_PX),
-      width - 2 * RACK_PADDING_PX,
+      width - 2 * (RACK_PADDING_PX + RACK_GAP_PX),
     )
     return layOutWithNodeWidth(nodeWidth, tiers, racks, width)
   })
@@ -99,7 +92,9 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   const countColumns = (availableWidth: number) =>
     Math.max(1, Math.floor((availableWidth + GAP_PX) / (nodeWidth + GAP_PX)))
   const rowWidth = (count: number) => count * (nodeWidth + GAP_PX) - GAP_PX
-  const positions = new Map<string, Point>()
+  const boxes = new Map<string, Area>()
+  const place = (name: string, x: number, y: number) =>
+    boxes.set(name, { x, y, width: nodeWidth, height: NODE_HEIGHT_PX })
   /** Places nodes in a centered grid, and returns its bottom edge. */
   const placeGrid = (
     names: readonly string[],
@@ -107,17 +102,11 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
     { x, y, width: availableWidth }: Omit<Area, 'height'>,
   ) => {
     const left = (availableWidth - rowWidth(Math.min(columns, names.length))) / 2
-    for (const [i, name] of names.entries()) {
-      const row = Math.floor(i / columns)
-      positions.set(name, {
-        x: x + left + (i % columns) * (nodeWidth + GAP_PX),
-        y: y + row * (NODE_HEIGHT_PX + GAP_PX),
-      })
-    }
-    return y + Math.ceil(names.length / columns) * (NODE_HEIGHT_PX + GAP_PX) - GAP_PX
+    for (const [i, name] of names.entries())
+      place(name, x + left + (i % columns) * (nodeWidth + GAP_PX), y + Math.floor(i / columns) * ROW_PITCH_PX)
+    return y + measureGrid(names, columns)
   }
 
-  const bendY = new Map<string, number>()
   /** Places a tier, staggering alternate rows so that lines pass between nodes. Returns its bottom edge. */
   const placeTier = (names: readonly string[], y: number) => {
     const columns = countColumns(width)
@@ -133,18 +122,12 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
       rows.push(rest.slice(0, capacity))
       rest = rest.slice(capacity)
     }
-    const end = y + rows.length * (NODE_HEIGHT_PX + GAP_PX) - GAP_PX
     for (const [row, rowNames] of rows.entries()) {
       const shift = columns > 1 ? (row % 2) / 2 : 0
-      for (const [i, name] of rowNames.entries()) {
-        positions.set(name, {
-          x: left + (i + shift) * pitch,
-          y: y + row * (NODE_HEIGHT_PX + GAP_PX),
-        })
-        bendY.set(name, end)
-      }
+      for (const [i, name] of rowNames.entries())
+        place(name, left + (i + shift) * pitch, y + row * ROW_PITCH_PX)
     }
-    return end
+    return y + rows.length * ROW_PITCH_PX - ROW_GAP_PX
   }
 
   let y = 0
@@ -156,45 +139,51 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
 
   const hosts = racks.reduce((sum, rack) => sum + rack.hosts.length, 0)
   const rows = Math.min(MAX_HOST_ROWS, Math.ceil((hosts * (nodeWidth + GAP_PX)) / width))
+  // The lines to the lower bands run down both sides.
+  const bandWidth = racks.length > 1 ? width - 2 * RACK_GAP_PX : width
   const sized = racks.map((rack) => {
     const columns = Math.min(
-      countColumns(width - 2 * RACK_PADDING_PX),
+      countColumns(bandWidth - 2 * RACK_PADDING_PX),
       Math.max(1, rack.leaves.length, Math.ceil(rack.hosts.length / Math.max(1, rows))),
     )
     return { ...rack, columns, width: rowWidth(columns) + 2 * RACK_PADDING_PX }
   })
   const isDense = sized.some((rack) => rack.hosts.length > rack.columns)
   const areas: RackArea[] = []
-  const bands = wrapIntoBands(sized, width)
+  const bands = wrapIntoBands(sized, bandWidth)
   for (const band of bands) {
     const usedWidth = band.reduce((sum, rack) => sum + rack.width + RACK_GAP_PX, -RACK_GAP_PX)
     let x = (width - usedWidth) / 2
+    // The servers of a band share their rows, so that lines can run between those.
+    const leafHeight = Math.max(...band.map(({ leaves, columns }) => measureGrid(leaves, columns)))
+    const leafGap = isDense ? DENSE_LEAF_GAP_PX : LEAF_GAP_PX
+    const leafY = y + RACK_PADDING_PX
+    const hostY = leafHeight === 0 ? leafY : leafY + leafHeight + leafGap
     const ends = band.map((rack) => {
       const inner = { x: x + RACK_PADDING_PX, width: rack.width - 2 * RACK_PADDING_PX }
-      const below =
-        rack.leaves.length === 0
-          ? y + RACK_PADDING_PX
-          : placeGrid(rack.leaves, rack.columns, { ...inner, y: y + RACK_PADDING_PX })
-      const gap = rack.leaves.length === 0 ? 0 : isDense ? RACK_GAP_PX : LEAF_GAP_PX
+      const leafEnd = placeGrid(rack.leaves, rack.columns, { ...inner, y: leafY })
       const end =
-        rack.hosts.length === 0 ? below : placeGrid(rack.hosts, rack.columns, { ...inner, y: below + gap })
+        rack.hosts.length === 0 ? leafEnd : placeGrid(rack.hosts, rack.columns, { ...inner, y: hostY })
       areas.push({ name: rack.name, x, y, width: rack.width, height: end + RACK_PADDING_PX - y })
       x += rack.width + RACK_GAP_PX
       return end + RACK_PADDING_PX
     })
-    y = Math.max(...ends) + 2 * RACK_GAP_PX
+    y = Math.max(...ends) + BAND_GAP_PX
   }
   const isFlat = bands.length < 2 && !isDense && sized.every((rack) => rack.leaves.length <= rack.columns)
   return {
-    positions,
-    bendY,
-    nodeWidth,
+    boxes,
+    width,
+    margin: MARGIN_PX,
     racks: areas,
     isDense,
     isFlat,
-    height: Math.max(0, y - 2 * RACK_GAP_PX),
+    height: Math.max(0, y - BAND_GAP_PX),
   }
 }
+
+const measureGrid = (names: readonly string[], columns: number): number =>
+  Math.max(0, Math.ceil(names.length / columns) * ROW_PITCH_PX - ROW_GAP_PX)
 
 /**
  * Nodes with the same labels `site` and `rack` form one rack. Without the label `rack`, leaves of one site

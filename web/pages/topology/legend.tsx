@@ -1,6 +1,11 @@
-import { CABLE_STATES, type LinkState } from '../../../src/query/definitions/topology.ts'
-import { BUSY_PERCENT } from './port-labels.ts'
-import { LINK_STATE_LABELS } from './problems.ts'
+import {
+  CABLE_STATES,
+  FAULT_ROLES,
+  type FaultRole,
+  type LinkState,
+} from '../../../src/query/definitions/topology.ts'
+import { RoleIcon } from './fault-marks.tsx'
+import { BUSY_PERCENT, LINK_STATE_LABELS } from './problems.ts'
 
 interface LegendProps {
   readonly counts: Partial<Record<LinkState, number>>
@@ -22,12 +27,48 @@ export function Legend({ counts, busyCount = 0 }: LegendProps) {
     <ul class="legend" aria-label="Links">
       {entries.map(([style, text]) => (
         <li key={style}>
-          <svg width="28" height="12" aria-hidden="true">
-            <path class={`line ${style}`} d="M0 6h28" />
-          </svg>
+          <LineSample kind={style} />
           {text}
         </li>
       ))}
     </ul>
+  )
+}
+
+const ROLE_MEANINGS: Readonly<Record<FaultRole, string>> = { culprit: 'Probable cause', victim: 'Affected' }
+
+interface FaultLegendProps {
+  readonly hasRole: (role: FaultRole) => boolean
+  readonly hasLostPaths: boolean
+}
+
+/** Explains the marks of faults that the map has. */
+export function FaultLegend({ hasRole, hasLostPaths }: FaultLegendProps) {
+  const roles = FAULT_ROLES.filter(hasRole)
+  if (roles.length === 0 && !hasLostPaths) return null
+  return (
+    <ul class="legend" aria-label="Marks of faults">
+      {roles.map((role) => (
+        <li key={role}>
+          <span class={`legend-node ${role}`} />
+          <RoleIcon faultRole={role} />
+          {ROLE_MEANINGS[role]}
+        </li>
+      ))}
+      {hasLostPaths && (
+        <li>
+          <LineSample kind="lost" />
+          Lost path, end to end (examples)
+        </li>
+      )}
+    </ul>
+  )
+}
+
+function LineSample({ kind }: { readonly kind: string }) {
+  return (
+    <svg width="28" height="12" aria-hidden="true">
+      <path class={`line ${kind}`} d="M0 6h28" />
+    </svg>
   )
 }

@@ -1,12 +1,16 @@
 import { useMemo } from 'preact/hooks'
-import type { TopologyLink } from '../../../src/query/definitions/topology.ts'
+import type { TopologyFault, TopologyLink } from '../../../src/query/definitions/topology.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { type Curve, routeLinks } from './curves.ts'
+import { Line } from './fault-marks.tsx'
+import type { LostPath } from './fault-view.ts'
+import type { Point } from './geometry.ts'
 import type { LinkBundle } from './graph.ts'
-import { MAX_DRAWN_LINKS, type Point, type TopologyLayout } from './layout.ts'
-import { annotateLines, BUSY_PERCENT } from './port-labels.ts'
+import { MAX_DRAWN_LINKS, type TopologyLayout } from './layout.ts'
+import { annotateLines } from './port-labels.ts'
 import {
+  BUSY_PERCENT,
   compareByState,
   formatTraffic,
   LINK_STATE_LABELS,
@@ -19,6 +23,7 @@ const MAX_LINKS_IN_TOOLTIP = 8
 
 interface LinkLinesProps {
   readonly bundles: readonly LinkBundle[]
+  readonly lostPaths: readonly LostPath[]
   readonly layout: TopologyLayout
   readonly tiers: ReadonlyMap<string, number | undefined>
   readonly scale: number
@@ -33,38 +38,47 @@ const isNotable = (bundle: LinkBundle) => bundle.state !== 'up' || isBusy(bundle
  * Draws one line per pair of nodes. The lines are hidden from screen readers, because the link table has the
  * same information.
  */
-export function LinkLines({ bundles, layout, tiers, scale, selected }: LinkLinesProps) {
+export function LinkLines({ bundles, lostPaths, layout, tiers, scale, selected }: LinkLinesProps) {
   const isSelected = ({ hosts }: LinkBundle) => selected !== undefined && hosts.includes(selected)
   const isWithinRack = ({ hosts }: LinkBundle) => hosts.every((name) => (tiers.get(name) ?? 0) < 2)
-  const curves = useMemo(() => {
+  const { curves, lost } = useMemo(() => {
     const notable = new Set(bundles.filter(isNotable).sort(compareByState).slice(0, MAX_DRAWN_LINKS))
     // In a dense layout, the position of a server already shows its leaves.
     const hasRoom = (bundle: LinkBundle) =>
       bundles.length <= MAX_DRAWN_LINKS && !(layout.isDense && isWithinRack(bundle))
     const others = bundles.filter((bundle) => !notable.has(bundle) && (isSelected(bundle) || hasRoom(bundle)))
     // The worst come last, and so lie on top.
-    return routeLinks([...others, ...[...notable].reverse()], layout)
-  }, [bundles, layout, selected])
+    const all = routeLinks<string, LinkBundle | LostPath>(
+      [...others, ...[...notable].reverse(), ...lostPaths],
+      layout,
+    )
+    return {
+      curves: all.filter((curve): curve is Curve<LinkBundle> => 'links' in curve.bundle),
+      lost: all.filter((curve): curve is Curve<LostPath> => 'fault' in curve.bundle),
+    }
+  }, [bundles, lostPaths, layout, selected])
   const { markers, labels } = useMemo(() => annotateLines(curves, layout, scale, selected), [curves, scale])
-  // Healthy lines between racks pass behind the racks in their way.
-  const isBehind = (bundle: LinkBundle) => !isNotable(bundle) && !isSelected(bundle) && !isWithinRack(bundle)
-  const toLine = ({ bundle, d }: Curve<LinkBundle>) => (
-    <g key={bundle.hosts.join(' ')} class="topology-link">
-      <title>{bundle.links.slice(0, MAX_LINKS_IN_TOOLTIP).map(describeLink).join('\n')}</title>
-      <path class="topology-hit" d={d} />
-      <path
-        class={`line ${bundle.state} ${isBusy(bundle) ? 'busy' : ''} ${isSelected(bundle) ? 'selected' : ''}`}
-        d={d}
-      />
-    </g>
-  )
+  const toKind = (bundle: LinkBundle) =>
+    `${bundle.state} ${isBusy(bundle) ? 'busy' : ''} ${isSelected(bundle) ? 'selected' : ''}`
   return (
     <>
-      <svg class="lines behind" aria-hidden="true">
-        {curves.filter(({ bundle }) => isBehind(bundle)).map(toLine)}
-      </svg>
       <svg class="lines" aria-hidden="true">
-        {curves.filter(({ bundle }) => !isBehind(bundle)).map(toLine)}
+        {curves.map((curve) => (
+          <g key={curve.hosts.join(' ')} class="topology-link" data-ends={curve.hosts.join(' ')}>
+            <title>
+              {describeLinks(curve.bundle.links.slice(0, MAX_LINKS_IN_TOOLTIP), curve.bundle.faults)}
+            </title>
+            <path class="topology-hit" d={curve.d} />
+            <Line curve={curve} kind={toKind(curve.bundle)} />
+          </g>
+        ))}
+        {lost.map((curve) => (
+          <g key={`lost ${curve.hosts.join(' ')}`} data-ends={curve.hosts.join(' ')}>
+            <title>{`Lost path between ${curve.hosts.join(' and ')}\n${describeFault(curve.bundle.fault)}`}</title>
+            <path class="topology-hit" d={curve.d} />
+            <Line curve={curve} kind="lost" />
+          </g>
+        ))}
         {labels.map(({ x, y, width, height, text, kind, bundle }) => (
           <text
             key={`${x} ${y}`}
@@ -83,6 +97,12 @@ export function LinkLines({ bundles, layout, tiers, scale, selected }: LinkLines
   )
 }
 
+const describeFault = ({ alertId, summary, cause }: TopologyFault): string =>
+  `Alert ${alertId}: ${summary}${cause === null ? '' : `\nProbable cause: ${cause}`}`
+
+const describeLinks = (links: readonly TopologyLink[], faults: readonly TopologyFault[]): string =>
+  [...links.map(describeLink), ...faults.map(describeFault)].join('\n')
+
 function describeLink(link: TopologyLink): string {
   const ends = `${link.hostname} ${link.interface} to ${link.peerHostname} ${link.peerInterface}`
   const status = [LINK_STATE_LABELS[link.state], formatTraffic(link)].filter(Boolean).join(', ')
@@ -91,7 +111,7 @@ function describeLink(link: TopologyLink): string {
 
 /** The status icon of a line. It leads to the explanation of the worst link. */
 function LinkMarker({
-  bundle: { links, state },
+  bundle: { links, state, faults },
   point,
 }: {
   readonly bundle: LinkBundle
@@ -104,7 +124,7 @@ function LinkMarker({
   }
   return (
     <span class="marker topology-marker" style={{ left: `${point.x}px`, top: `${point.y}px` }}>
-      <PageLink to={buildUrl(path, params)} title={describeLink(link)}>
+      <PageLink to={buildUrl(path, params)} title={describeLinks([link], faults)}>
         <StatusIcon level={LINK_STATE_LEVELS[state]} />
       </PageLink>
     </span>

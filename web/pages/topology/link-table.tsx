@@ -1,11 +1,17 @@
 import { useMemo } from 'preact/hooks'
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
-import { rankLinkState, type TopologyLink } from '../../../src/query/definitions/topology.ts'
+import {
+  rankLinkState,
+  type TopologyFault,
+  type TopologyLink,
+} from '../../../src/query/definitions/topology.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
-import type { LinkBundle } from './graph.ts'
-import { DestinationLinks, PortLink, useGrowingList } from './problem-list.tsx'
+import { FaultSummary } from './fault-picker.tsx'
+import { type LinkBundle, listFaults } from './graph.ts'
+import { PortLink, useGrowingList } from './problem-list.tsx'
+import { DestinationLinks } from './problem-parts.tsx'
 import {
   compareByState,
   formatTraffic,
@@ -52,6 +58,7 @@ export function LinkTable({ title, bundles, hostname, problemsOnly = false }: Li
         .sort(createComparator(sort)),
     [bundles, hostname, problemsOnly, sort],
   )
+  const faults = useMemo(() => [...new Set(bundles.flatMap((bundle) => bundle.faults))], [bundles])
   const [shown, moreButton] = useGrowingList(links, problemsOnly ? INITIAL_ROWS.problems : INITIAL_ROWS.all)
   if (links.length === 0) return null
   return (
@@ -83,6 +90,7 @@ export function LinkTable({ title, bundles, hostname, problemsOnly = false }: Li
             <LinkRow
               key={[link.hostname, link.interface, link.peerHostname, link.peerInterface].join('\t')}
               link={link}
+              faults={listFaults([link], faults)}
               hasHostname={hostname === undefined}
             />
           ))}
@@ -114,9 +122,20 @@ function createComparator(sort: string): (a: TopologyLink, b: TopologyLink) => n
   }
 }
 
-function LinkRow({ link, hasHostname }: { readonly link: TopologyLink; readonly hasHostname: boolean }) {
+interface LinkRowProps {
+  readonly link: TopologyLink
+  readonly faults: readonly TopologyFault[]
+  readonly hasHostname: boolean
+}
+
+function LinkRow({ link, faults, hasHostname }: LinkRowProps) {
   const { state, hostname, since } = link
-  const reasons = listReasons(link)
+  const reasons = listReasons(link).filter(
+    (reason) => !faults.some(({ summary }) => summary.startsWith(reason)),
+  )
+  const destinations = listDestinations(link.problems, state).filter(
+    ({ path }) => !faults.some(({ alertId }) => path === `/alerts/${alertId}`),
+  )
   return (
     <tr>
       <td class="topology-state">
@@ -139,13 +158,16 @@ function LinkRow({ link, hasHostname }: { readonly link: TopologyLink; readonly 
       <td class="topology-figure">{formatTraffic(link)}</td>
       <td class="topology-figure">{since !== null && <Age time={since * 1000} />}</td>
       <td class="topology-reason">
+        {faults.map((fault) => (
+          <FaultSummary key={fault.alertId} fault={fault} />
+        ))}
         {reasons.map((reason, i) => (
-          <p key={reason} class={i === 0 ? undefined : 'muted'}>
+          <p key={reason} class={i + faults.length === 0 ? undefined : 'muted'}>
             {reason}
           </p>
         ))}
         {state !== 'up' && ' '}
-        {state !== 'up' && <DestinationLinks destinations={listDestinations(link.problems, state)} />}
+        {state !== 'up' && <DestinationLinks destinations={destinations} />}
       </td>
     </tr>
   )

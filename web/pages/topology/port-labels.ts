@@ -1,7 +1,8 @@
 import type { Curve } from './curves.ts'
+import type { Area, Point } from './geometry.ts'
 import type { LinkBundle } from './graph.ts'
-import { type Area, NODE_HEIGHT_PX, type Point, type TopologyLayout } from './layout.ts'
-import { formatUtilization } from './problems.ts'
+import type { TopologyLayout } from './layout.ts'
+import { BUSY_PERCENT, formatUtilization } from './problems.ts'
 
 /** Sizes on the screen, at any zoom. They must match topology.css. */
 const LABEL_PX = { height: 13, perChar: 6.8, padding: 3 }
@@ -9,8 +10,6 @@ const MARKER_PX = 20
 /** Among more lines of one node, at 100%, it is unclear which one a label belongs to. */
 const MAX_LABELED_FAN_LINES = 12
 const MAX_LABEL_CHARS = 18
-/** From here on, a link is drawn thick and has its utilization written on it. */
-export const BUSY_PERCENT = 50
 
 /** Where on its line a label may go, best first, as fractions of the way from its own end. */
 const PORT_FRACTIONS = Array.from({ length: 11 }, (_, i) => 0.04 + i * 0.04)
@@ -44,13 +43,12 @@ export interface LineAnnotations {
  */
 export function annotateLines(
   curves: readonly Curve<LinkBundle>[],
-  { positions, nodeWidth }: TopologyLayout,
+  { boxes }: TopologyLayout,
   scale: number,
   selected: string | undefined,
 ): LineAnnotations {
   const space = new OccupiedSpace()
-  for (const position of positions.values())
-    space.add({ ...position, width: nodeWidth, height: NODE_HEIGHT_PX })
+  for (const box of boxes.values()) space.add(box)
   const findRoom = (points: readonly Point[], width: number, height: number) =>
     points
       .map(({ x, y }): Area => ({ x: x - width / 2, y: y - height / 2, width, height }))

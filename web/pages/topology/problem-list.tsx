@@ -6,23 +6,12 @@ import { HostLink, PageLink, StatusBadge } from '../../components/common.tsx'
 import { ENDPOINT_LEVELS, type EndpointRow } from '../../lib/endpoints.ts'
 import { buildUrl } from '../../lib/router.ts'
 import type { MapNode } from './graph.ts'
-import { type Destination, describeLoss, listDestinations } from './problems.ts'
+import { DestinationLinks, listPathDestinations, PathEnds } from './problem-parts.tsx'
+import { describeLoss, listDestinations } from './problems.ts'
 
 /** Links a port to its charts on the node's page. */
 export function PortLink({ hostname, port }: { readonly hostname: string; readonly port: string }) {
   return <PageLink to={buildUrl('/node', { hostname, interface: port })}>{port || '-'}</PageLink>
-}
-
-export function DestinationLinks({ destinations }: { readonly destinations: readonly Destination[] }) {
-  return (
-    <span class="topology-destinations">
-      {destinations.map(({ label, path, params }) => (
-        <PageLink key={label} to={buildUrl(path, params)}>
-          {label}
-        </PageLink>
-      ))}
-    </span>
-  )
 }
 
 /** Returns the first items of a list, and a button for more of them if there are any. */
@@ -92,20 +81,6 @@ export function TroubledNodes({ nodes }: { readonly nodes: readonly MapNode[] })
     </section>
   )
 }
-
-export function PathEnds({ path: { hostname, peerHostname } }: { readonly path: LossyPath }) {
-  return (
-    <>
-      <HostLink name={hostname} /> to{' '}
-      {peerHostname === null ? 'its gateway' : <HostLink name={peerHostname} />}
-    </>
-  )
-}
-
-export const listPathDestinations = ({ hostname, target }: LossyPath): Destination[] => [
-  { label: 'trace', path: '/trace', params: { from: hostname, to: target.replace(/%.*/, '') } },
-  { label: 'probes', path: '/network/probes', params: { hostname } },
-]
 
 /** @param omittedCount the paths that the server left out */
 export function ProbeLoss({

@@ -8,6 +8,9 @@ import {
   type TopologyProblem,
 } from '../../../src/query/definitions/topology.ts'
 
+/** From here on, a link is drawn thick and has its utilization written on it. */
+export const BUSY_PERCENT = 50
+
 export const LINK_STATE_LABELS: Readonly<Record<LinkState, string>> = {
   up: 'up',
   unknown: 'unknown',

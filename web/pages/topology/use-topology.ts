@@ -56,7 +56,7 @@ export function useTopology(
 
 export type TopologySummaryPoll = TopologyPoll<SummarizedTopology>
 
-/** Loads the data of `TopologySummary` and `WorstLinks`: a few kilobytes, whatever the network's size. */
+/** Loads the overview's map and links: a few kilobytes, whatever the network's size. */
 export function useTopologySummary(around: string | undefined): TopologySummaryPoll {
   return useTopologyQuery({ summary: 'true' }, around, (_: SummarizedTopology) => ({}))
 }

@@ -1,6 +1,6 @@
 import type { ComponentChildren, RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Point } from './layout.ts'
+import type { Point } from './geometry.ts'
 
 const MAX_SCALE = 4
 const STEP_FACTOR = 1.5

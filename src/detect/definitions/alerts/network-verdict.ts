@@ -69,8 +69,21 @@ export function selectCheckResults({
   return pastChecks.data?.checks.filter(({ applicable }) => applicable)
 }
 
-/** Gives one verdict for the network. It is `good` only if current and complete evidence shows no fault. */
-export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
+/** Lists the open alerts that a failure of the check has raised. */
+export const listAlertsOfCheck = (check: string, alerts: readonly ApiAlert[]): ApiAlert[] =>
+  alerts.filter(
+    (alert) =>
+      isOpen(alert) &&
+      alert.conditions.some(
+        ({ source, name, clearedAt }) => source === 'check' && name === check && !clearedAt,
+      ),
+  )
+
+/**
+ * Gives one verdict for the network. It is `good` only if current and complete evidence shows no fault.
+ * @param omitsAlerted leaves out of the findings the failed checks and rotten agents that an open alert has
+ */
+export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): NetworkVerdict {
   const { alerts, agents, pastChecks } = inputs
   const open = alerts.data?.alerts.filter(isOpen) ?? []
   const checks = selectCheckResults(inputs) ?? []
@@ -90,10 +103,26 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const undecided = listChecks('unknown').filter((check) => !isExplained(check))
   const rotten = listAgents('Rotten')
   const waiting = listAgents('Waiting')
+  const listing = omitsAlerted ? open : []
+  const silent = new Set(
+    listing.flatMap(({ conditions }) =>
+      conditions.flatMap(({ scope, hostname, clearedAt }) =>
+        scope === 'node' && !clearedAt ? hostname : [],
+      ),
+    ),
+  )
   const findings = [
     ...describeAlerts(open),
-    ...describeNames(failed, 'check', 'failed'),
-    ...describeNames(rotten, 'agent', 'rotten'),
+    ...describeNames(
+      failed.filter((check) => listAlertsOfCheck(check, listing).length === 0),
+      'check',
+      'failed',
+    ),
+    ...describeNames(
+      rotten.filter((hostname) => !silent.has(hostname)),
+      'agent',
+      'rotten',
+    ),
     ...DEVICE_STATES.flatMap((state) =>
       state === 'ok'
         ? []
@@ -164,9 +193,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
 
 /** Only its alerts tell how much a failed check matters. Without one, it counts as a fault. */
 function isMinorFailure(check: string, open: readonly ApiAlert[]): boolean {
-  const raised = open.filter(({ conditions }) =>
-    conditions.some(({ source, name, clearedAt }) => source === 'check' && name === check && !clearedAt),
-  )
+  const raised = listAlertsOfCheck(check, open)
   return raised.length > 0 && !raised.some(isSevere)
 }
 
