@@ -29,7 +29,7 @@ const ZONE_ABBREVIATIONS =
   '(?:[cewm]es?t|[ecmpanh][sd]t|a[cew][sd]t|ak[sd]t|nz[sd]t|[bijkgs]st|idt|ms[kd]|sast|[cew]at|wib|' +
   '(?:hk|sg|ic|pk|ph|my|np|br|ar|cl|co|tr)t)'
 
-/** Every layout has one of these. Compiling the layouts takes 30 ms, which `between 1d and now` need not pay. */
+/** Every layout has one of these. Compiling the layouts takes 30 ms, which a relative time need not pay. */
 const DATE_OR_CLOCK = new RegExp(`\\d[-/.:]\\d|\\d ?[ap]m|${MONTHS.join('|')}`)
 
 /** Built on first use, because every CLI command loads this module. */
