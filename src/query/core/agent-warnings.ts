@@ -9,6 +9,7 @@ import {
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
+import type { ApprovalRequest } from '../definitions/nodes.ts'
 import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
@@ -47,7 +48,7 @@ export function buildEnrollmentWarnings(
 }
 
 /** Timestamps in the JSON are in seconds since the epoch. */
-export function toPendingAgentJson({ since, asked, digest, address }: PendingAgent): Record<string, unknown> {
+export function toPendingAgentJson({ since, asked, digest, address }: PendingAgent): ApprovalRequest {
   return {
     since: since / 1000,
     lastAsked: asked / 1000,

@@ -19,6 +19,10 @@ export const builtinQueries = withNames({
     usage: 'show agents [around <text-time>] [count] [json]',
     summary: 'Show agents and their heartbeat status',
   },
+  nodes: {
+    usage: 'show nodes [pending] [around <text-time>] [count] [json]',
+    summary: 'Show all nodes with their addresses, platform and labels; pending shows those that await approval',
+  },
   devices: {
     usage: 'show devices [count] [json]',
     summary: 'Show the devices that are polled because they have no agent, and their state',

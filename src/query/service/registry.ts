@@ -28,6 +28,7 @@ import {
 import { resolveSelector } from '../core/label-selection.ts'
 import type { builtinQueries } from '../definitions/specs.ts'
 import { flowsHandler } from '../flows/handler.ts'
+import { nodesHandler } from '../nodes/handler.ts'
 import { outageCauseHandler } from '../outages/cause-query.ts'
 import { outagesHandler } from '../outages/handler.ts'
 import { domHandler } from '../samples/dom.ts'
@@ -60,6 +61,7 @@ import { traceHistoryHandler } from '../trace/history/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
+  nodes: nodesHandler,
   devices: devicesHandler,
   'device-candidates': deviceCandidatesHandler,
   labels: labelsHandler,

@@ -40,6 +40,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import type { PolledDevice } from '../definitions/nodes.ts'
 import { builtinQueries } from '../definitions/specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
 
@@ -59,7 +60,7 @@ const COLUMNS = defineColumns({
 
 const uptimeSchema = withFormat(nullableTimestampSchema, 'uptime')
 
-const AGENTS_SCHEMA = {
+export const AGENTS_SCHEMA = {
   name: 'agents',
   columns: COLUMNS,
   fields: {
@@ -167,12 +168,12 @@ function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): s
 /** Drops the seconds from uptimes of a day or more, so that three such columns fit a terminal. */
 const formatUptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
-function toAgentJson(
+export function toAgentJson(
   agent: AgentRecord,
   pending: PendingAgent | undefined,
   health: StoreHealth,
   now: number,
-): Record<string, unknown> {
+) {
   const { status, reason, deviceState } = evaluateLiveness(agent, health, now)
   const { version, agentStart, initialized, seen } = describeReporter(agent)
   const toSeconds = (time: number) => (time > 0 ? time / 1000 : null)
@@ -210,7 +211,7 @@ function describeReporter(agent: AgentRecord) {
   return { version: info.version, agentStart: correctStartTime(info.agentStart, agent), initialized, seen }
 }
 
-function toDeviceJson({ info: { device, notProvided = [] } }: AgentRecord): Record<string, unknown> {
+function toDeviceJson({ info: { device, notProvided = [] } }: AgentRecord): Omit<PolledDevice, 'state'> {
   // A joined table has the title of its parent, which may well be provided.
   const shown = notProvided.filter((name) => findTable(name)?.shows.length)
   const { driver = null, address = null, poller = null } = device ?? {}
@@ -231,7 +232,7 @@ function formatNtpSync({ info }: AgentRecord): string {
  * Returns the hosts on which no time daemon is set up. A stopped systemd-timesyncd leaves no row in `ntp`
  * either, but its service shows that it should run.
  */
-async function readHostsWithoutTimeDaemon(
+export async function readHostsWithoutTimeDaemon(
   store: StoreReader,
   agents: readonly AgentRecord[],
   health: StoreHealth,

@@ -239,7 +239,7 @@ export async function show(
   overrides: Partial<
     Pick<
       QueryDataSources,
-      'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples' | 'plannedChanges' | 'outages'
+      'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples' | 'plannedChanges' | 'outages' | 'devices'
     >
   > = {},
 ): Promise<SerializedQueryResult> {

@@ -4,6 +4,7 @@ import { humanizeField } from './labels.ts'
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Nodes: [
     'agents',
+    'nodes',
     'devices',
     'device-candidates',
     'labels',
