@@ -72,7 +72,7 @@ const SECTIONS: readonly Section<ConsolePage>[] = [
   {
     question: 'What is there?',
     pages: [
-      { path: '/nodes', title: 'Nodes', Page: TablesPage },
+      { path: '/nodes', title: 'Nodes', Page: defer('NodesPage') },
       { path: '/topology', title: 'Topology', Page: defer('TopologyPage') },
       { path: '/network', title: 'Tables', Page: TablesPage },
       {

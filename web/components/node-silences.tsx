@@ -4,9 +4,12 @@ import { formatRule } from '../../src/notifier/definitions/notifications.ts'
 import type { SilenceJson } from '../../src/notifier/definitions/silence.ts'
 import { useMayOperate } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
-import { formatAbsoluteTime } from '../lib/time-text.ts'
+import { formatAbsoluteTime, useTimeZone } from '../lib/time.ts'
+import { useInitialFocus } from '../lib/use-initial-focus.ts'
+import { type QuickSilence, useQuickSilence } from '../lib/use-quick-silence.ts'
 import { coversWholeNode, useSilences } from '../lib/use-silences.ts'
 import { AdminActionForm } from './action-form.tsx'
+import { WarningBanner } from './common.tsx'
 
 const toOption = (keyword: string, value = '') => (value.trim() === '' ? [] : [keyword, value.trim()])
 
@@ -40,17 +43,29 @@ const createEndAction = ({ name, rule, weekly }: SilenceJson): AdminAction => ({
   toWords: () => ['unsilence', name],
 })
 
+interface NodeSilencesProps {
+  readonly hostname: string
+  /** Offers a silence in one click. Its label names no node, so the page must be about one. */
+  readonly hasShortcut?: boolean
+}
+
 /** Lists the silences of a node, and lets an operator add or end one. */
-export function NodeSilences({ hostname }: { readonly hostname: string }) {
+export function NodeSilences({ hostname, hasShortcut = false }: NodeSilencesProps) {
   const mayOperate = useMayOperate()
   const { around } = useLocation()
   const [action, setAction] = useState<AdminAction>()
-  const silences = useSilences().filter(
+  const all = useSilences().filter(
     ({ hostnames, rule }) => hostnames.includes(hostname) || rule.hostname === hostname,
   )
+  const quick = useQuickSilence(hostname, all)
+  const silences = all.filter(({ name }) => name !== quick.added?.name && name !== quick.undoneName)
   if (around !== undefined || (!mayOperate && silences.length === 0)) return null
+  const isSilenced =
+    quick.added !== undefined ||
+    silences.some(({ state, rule }) => state === 'active' && coversWholeNode(rule))
   return (
     <section class="silences" aria-label="Silences">
+      {quick.added && <QuickSilenceNotice hostname={hostname} quick={quick} />}
       {silences.map((silence) => (
         <div key={silence.name} class={`silence silence-${silence.state}`}>
           <SilenceText silence={silence} />
@@ -61,13 +76,46 @@ export function NodeSilences({ hostname }: { readonly hostname: string }) {
           )}
         </div>
       ))}
+      <WarningBanner messages={quick.errors} level="bad" />
       {action && <AdminActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
       {mayOperate && !action && (
-        <button type="button" onClick={() => setAction(createSilenceAction(hostname))}>
-          Silence {hostname}
-        </button>
+        <div class="silence-buttons">
+          {hasShortcut && !isSilenced && (
+            <button type="button" disabled={quick.isBusy} onClick={quick.start}>
+              Silence for 1 hour
+            </button>
+          )}
+          <button type="button" onClick={() => setAction(createSilenceAction(hostname))}>
+            {hasShortcut ? 'Custom silence' : `Silence ${hostname}`}
+          </button>
+        </div>
       )}
     </section>
+  )
+}
+
+/** It takes the focus from the button that it replaces, so a screen reader announces it. */
+function QuickSilenceNotice({
+  hostname,
+  quick,
+}: {
+  readonly hostname: string
+  readonly quick: QuickSilence
+}) {
+  const text = useInitialFocus<HTMLParagraphElement>()
+  const zone = useTimeZone()
+  return (
+    <div class="silence silence-active">
+      <p ref={text} tabIndex={-1}>
+        <strong>
+          Silenced {hostname} until {formatAbsoluteTime(quick.added!.until, zone)}.
+        </strong>{' '}
+        <span class="muted">What is still broken then is notified.</span>
+      </p>
+      <button type="button" disabled={quick.isBusy} onClick={quick.undo}>
+        Undo
+      </button>
+    </div>
   )
 }
 

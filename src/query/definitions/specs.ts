@@ -21,7 +21,8 @@ export const builtinQueries = withNames({
   },
   nodes: {
     usage: 'show nodes [pending] [around <text-time>] [count] [json]',
-    summary: 'Show all nodes with their addresses, platform and labels; pending shows those that await approval',
+    summary:
+      'Show all nodes with their addresses, platform and labels; pending shows those that await approval',
   },
   devices: {
     usage: 'show devices [count] [json]',

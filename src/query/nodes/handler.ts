@@ -13,11 +13,21 @@ import {
   buildIgnoredConfigWarnings,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
-import { buildUnknownHostWarnings, createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
+import {
+  buildUnknownHostWarnings,
+  createHostFilter,
+  defineQuery,
+  renderResultTable,
+} from '../core/handler.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import type { NodeAddress, NodeRecord } from '../definitions/nodes.ts'
 import { builtinQueries } from '../definitions/specs.ts'
-import type { AgentRecord, MissingRowsCallback, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
+import type {
+  AgentRecord,
+  MissingRowsCallback,
+  StoreHealth,
+  StoreReader,
+} from '../definitions/store-reader.ts'
 import { readHostsWithoutTimeDaemon, toAgentJson } from '../show/agents.ts'
 import { readMainAddresses } from './addresses.ts'
 import {
@@ -65,7 +75,8 @@ export const nodesHandler = defineQuery(builtinQueries.nodes, NODES_SCHEMA, asyn
   for (const device of devices)
     if (matches(device.name) && !byHost.has(device.name))
       byHost.set(device.name, describeUnpolledDevice(device, health, at))
-  for (const request of requests) byHost.set(request.hostname, addRequest(byHost.get(request.hostname), request))
+  for (const request of requests)
+    byHost.set(request.hostname, addRequest(byHost.get(request.hostname), request))
   const nodes = [...byHost.values()].sort((a, b) => naturalCompare(a.hostname, b.hostname))
   const warnings = [
     ...buildReplicaWarnings(health, at, isSelected),
@@ -126,7 +137,8 @@ async function readReporters(
     const polledAt = toStatedAddress(device?.address).filter(
       ({ address }) => !own.some((one) => one.address === address),
     )
-    const [brief, system] = [briefs?.get(hostname), systems?.get(hostname)]
+    const brief = briefs?.get(hostname)
+    const system = systems?.get(hostname)
     return {
       hostname,
       status: liveness.status,
@@ -150,7 +162,11 @@ async function readReporters(
   })
 }
 
-function describeUnpolledDevice({ name, driver, address }: Device, health: StoreHealth, at: number): NodeRecord {
+function describeUnpolledDevice(
+  { name, driver, address }: Device,
+  health: StoreHealth,
+  at: number,
+): NodeRecord {
   const liveness = evaluateDevice(undefined, health, at)
   return {
     hostname: name,
@@ -167,7 +183,14 @@ function addRequest(node: NodeRecord | undefined, request: PendingAgent): NodeRe
   const problem = describeRequest(asking, node !== undefined)
   if (!node) {
     const addresses = toStatedAddress(asking.address)
-    return { hostname: request.hostname, status: 'Pending', problems: [problem], addresses, ...UNREPORTED, asking }
+    return {
+      hostname: request.hostname,
+      status: 'Pending',
+      problems: [problem],
+      addresses,
+      ...UNREPORTED,
+      asking,
+    }
   }
   const isBad = ({ level }: typeof problem) => level === 'bad'
   const problems = [...node.problems.filter(isBad), problem, ...node.problems.filter((one) => !isBad(one))]

@@ -55,7 +55,9 @@ export function listLivenessProblems({ status, reason, deviceState }: AgentLiven
 
 /** @param isKnown true if another agent has reported under the hostname */
 export function describeRequest({ fingerprint }: ApprovalRequest, isKnown: boolean): NodeProblem {
-  const agent = isKnown ? 'Another agent claims this name, as after a reinstallation' : 'A new node asks to join'
+  const agent = isKnown
+    ? 'Another agent claims this name, as after a reinstallation'
+    : 'A new node asks to join'
   return {
     code: 'approval',
     level: 'warning',
@@ -77,7 +79,7 @@ export function listQuotaProblems(agent: AgentRecord, now: number): NodeProblem[
       level: 'warning',
       title: 'Updates rejected',
       reason: toSentence(quotaReasons.toMessage(quota.limitation).sentence),
-      advice: 'To see the limits: netq config ts show limits',
+      advice: 'To see the limits: netq show limits',
     },
   ]
 }
@@ -113,5 +115,7 @@ export function listClockProblems(agent: AgentRecord, lacksTimeDaemon: boolean):
     return [{ code: 'clock-unsynchronized', level: 'warning', title: 'Clock may drift', reason, advice }]
   }
   const reason = 'No time daemon runs, so its clock may drift.'
-  return lacksTimeDaemon ? [{ code: 'no-time-daemon', level: 'hint', title: 'No time daemon', reason, advice }] : []
+  return lacksTimeDaemon
+    ? [{ code: 'no-time-daemon', level: 'hint', title: 'No time daemon', reason, advice }]
+    : []
 }

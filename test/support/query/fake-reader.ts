@@ -239,7 +239,14 @@ export async function show(
   overrides: Partial<
     Pick<
       QueryDataSources,
-      'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples' | 'plannedChanges' | 'outages' | 'devices'
+      | 'blueprint'
+      | 'intent'
+      | 'customChecks'
+      | 'statistics'
+      | 'samples'
+      | 'plannedChanges'
+      | 'outages'
+      | 'devices'
     >
   > = {},
 ): Promise<SerializedQueryResult> {

@@ -5,7 +5,6 @@ import type {
   ConsoleServerStatus,
   ConsoleSession,
 } from '../../../src/console/definitions/console-api.ts'
-import { APPROVE_AGENT_ACTION } from '../../../src/settings/enrollment/forms.ts'
 import { TEST_CHANNEL_ACTION } from '../../../src/settings/notifier/forms.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { createSilenceAction } from '../../components/node-silences.tsx'
@@ -67,7 +66,6 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
   {
     title: 'Agents',
     actions: [
-      APPROVE_AGENT_ACTION,
       {
         title: 'Decommission a host',
         description: 'Removes the host from all views. Its history is kept.',

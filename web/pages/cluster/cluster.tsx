@@ -10,6 +10,7 @@ import { type AdminAction, CONSOLE_PORT } from '../../../src/console/definitions
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
+import { ApprovalNotice } from '../../components/approval-notice.tsx'
 import {
   HostLink,
   OfflineBanner,
@@ -63,6 +64,7 @@ function LiveCluster() {
       ) : (
         <HealthSummary cluster={data} />
       )}
+      <ApprovalNotice />
       {action && <AdminActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
       <ul class="servers" aria-label="Servers">
         {data.servers.map((server) => (

@@ -6,6 +6,7 @@ import type { PollState } from '../../lib/api.ts'
 import type { ApiRow } from '../../lib/api-rows.ts'
 import { useTimeZone } from '../../lib/time.ts'
 import { formatAbsoluteTime, formatWallTime } from '../../lib/time-text.ts'
+import { MarkedPlot } from './chart-marks.tsx'
 import { getLineStyle, Plot } from './plot.tsx'
 import type { ChartData, ChartLine } from './series.ts'
 import type { ChartUnit } from './units.ts'
@@ -90,7 +91,9 @@ function Chart({
     to - from > 6 * 3600 ? formatWallTime(time, zone).slice(5, 16) : formatWallTime(time, zone).slice(11)
   return (
     <>
-      <Plot label={title} data={data} unit={unit} cursor={{ step, text }} onCursor={setHovered} />
+      <MarkedPlot label={title} grid={data} axisPx={unit.axisPx}>
+        <Plot label={title} data={data} unit={unit} cursor={{ step, text }} onCursor={setHovered} />
+      </MarkedPlot>
       <table class={isHovered ? 'node-figures hovered' : 'node-figures'} aria-label={`${title} figures`}>
         <thead>
           <tr>

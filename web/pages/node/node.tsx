@@ -1,22 +1,25 @@
 import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
-import { isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { isOpen } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { NodeSilences } from '../../components/node-silences.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
-import { type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
-import { formatDeviceBadge, getDevice } from './device.tsx'
+import { Advice } from '../nodes/node-facts.tsx'
+import { buildNodeRows, type NodeRow } from '../nodes/node-rows.ts'
+import { useNodes } from '../nodes/use-nodes.ts'
+import { useTopology } from '../topology/use-topology.ts'
+import { NodeDetails } from './details.tsx'
 import { PastAlerts } from './past-alerts.tsx'
 import { QueryProblems } from './query-problems.tsx'
+import { RecentChanges } from './recent-changes.tsx'
 import { NodeLinks, NodeRecords } from './records.tsx'
 import { NodeStatistics } from './statistics.tsx'
-import { NodeStatus, SystemInformation } from './status.tsx'
-import { useNodeQuery } from './use-node-query.ts'
+import { NodeStatus } from './status.tsx'
 
-const AGENT_INTERVAL_MS = 5000
+const POLL_INTERVAL_MS = 5000
 
-/** Shows one node: what is wrong on it, its charts, links and sessions, and recent events and changes. */
+/** Shows one node: what it is, what is wrong and what changed on it, and its charts, links and sessions. */
 export function NodePage() {
   const { search, around } = useLocation()
   const name = search.get('hostname') ?? ''
@@ -26,34 +29,37 @@ export function NodePage() {
 
 /** Each section loads by itself, so that none waits for a query of the whole network. */
 function Node({ name }: { readonly name: string }) {
-  const agents = useNodeQuery('agents', { hostname: name }, AGENT_INTERVAL_MS)
+  const { nodes, alerts, evidence } = useNodes({ hostname: name }, POLL_INTERVAL_MS)
   // The parameter is a pattern, but the page is about one host.
-  const agent =
-    agents.data &&
-    getResponseRows(agents.data, 'agents').find((row) => row.hostname === normalizeHostname(name))
-  const hostname = agent ? String(agent.hostname) : name
-  const isLost = isOutdated(agents)
-  const device = agent && getDevice(agent)
+  const record = nodes.data?.nodes.find(({ hostname }) => hostname === normalizeHostname(name))
+  // A neighbor may have a name that is not a valid hostname, and so not a valid parameter.
+  const isAgentless = nodes.data ? !record : nodes.error?.code === 'bad-parameter'
+  const topology = useTopology(useLocation().around, isAgentless ? '' : name)
+  const openAlerts = alerts.data?.alerts.filter(isOpen) ?? []
+  const [node] = buildNodeRows(record ? [record] : [], openAlerts, topology.data?.nodes ?? [], evidence)
+  const hostname = node?.hostname ?? name
+  const isStale = evidence === 'stale'
+  const isCurrent = node?.status === 'Fresh' && !isStale
+  const hasReported = node !== undefined && node.status !== 'Pending'
   const title = (
     <div class="title node-title">
       <h1>{hostname}</h1>
-      {agent && <AgentBadge agent={agent} isLost={isLost} />}
-      {agent && (agent.status === 'Fresh' || isLost) && <LiveIndicator poll={agents} isOutdated={isLost} />}
+      {node && <StatusBadge level={node.health.level}>{node.health.label}</StatusBadge>}
+      {node && (isCurrent || isStale) && <LiveIndicator poll={nodes} isOutdated={isStale} />}
       <PageLink to={buildUrl('/topology', { find: hostname })}>Show in topology</PageLink>
-      {agent && <PageLink to={buildUrl('/impact', { hostname })}>What if it fails?</PageLink>}
+      {hasReported && <PageLink to={buildUrl('/impact', { hostname })}>What if it fails?</PageLink>}
     </div>
   )
-  // A neighbor may have a name that is not a valid hostname.
-  const isAgentless = agents.data ? !agent : agents.error?.code === 'bad-parameter'
   if (isAgentless)
     return (
       <>
         {title}
         <NodeLinks
           hostname={name}
+          topology={topology}
           agentless={
             <div class="node-summary">
-              <NodeStatus hostname={name} agent={undefined} />
+              <NodeStatus hostname={name} status={undefined} />
             </div>
           }
         />
@@ -62,31 +68,30 @@ function Node({ name }: { readonly name: string }) {
   return (
     <>
       {title}
-      <RequestFailure error={agents.error} />
-      {!agent && !agents.error && <LoadingIndicator />}
-      {agent && (
+      <RequestFailure error={nodes.error} />
+      {!node && !nodes.error && <LoadingIndicator />}
+      {node && <NodeProblems node={node} />}
+      {hasReported && (
         <>
-          <SilenceNotice agent={agent} />
-          <NodeSilences hostname={hostname} />
-          <QueryProblems polls={[{ data: agents.data }]} />
+          <NodeSilences hostname={hostname} hasShortcut />
+          <QueryProblems polls={[{ data: nodes.data }]} />
           <div class="node-summary">
-            <NodeStatus hostname={hostname} agent={agent} />
-            <SystemInformation hostname={hostname} agent={agent} />
+            <NodeDetails node={node} bundles={topology.data?.graph.bundles} />
+            <div class="node-news">
+              <NodeStatus hostname={hostname} status={node.status} />
+              <RecentChanges hostname={hostname} />
+            </div>
           </div>
-          <NodeStatistics
-            isPolled={device !== undefined}
-            hostname={hostname}
-            isCurrent={agent.status === 'Fresh' && !isLost}
-          />
-          <NodeLinks hostname={hostname} />
-          {device?.notProvided.includes('lldp') && (
+          <NodeStatistics isPolled={node.device !== undefined} hostname={hostname} isCurrent={isCurrent} />
+          <NodeLinks hostname={hostname} topology={topology} />
+          {node.device?.notProvided.includes('lldp') && (
             <p class="muted">This device does not provide LLDP, so only its neighbors report its links.</p>
           )}
           <PastAlerts hostname={hostname} />
           <NodeRecords
-            notProvided={device?.notProvided ?? []}
+            notProvided={node.device?.notProvided ?? []}
             hostname={hostname}
-            isCurrent={agent.status === 'Fresh' && !isLost}
+            isCurrent={isCurrent}
           />
         </>
       )}
@@ -94,35 +99,34 @@ function Node({ name }: { readonly name: string }) {
   )
 }
 
-function AgentBadge({ agent, isLost }: { readonly agent: ApiRow; readonly isLost: boolean }) {
-  const status = isLost ? 'unknown' : String(agent.status)
-  const device = getDevice(agent)
-  const level = ({ Fresh: 'good', Waiting: 'warning', Rotten: 'bad' } as const)[status] ?? 'unknown'
-  const label = device && formatDeviceBadge(isLost ? { ...device, state: 'unknown' } : device)
-  return <StatusBadge level={level}>{label ?? `Agent ${status.toLowerCase()}`}</StatusBadge>
+function NodeProblems({ node }: { readonly node: NodeRow }) {
+  return (
+    <>
+      {node.problems.map((problem) => {
+        const { code, level, title, reason } = problem
+        return (
+          <p key={code} class={level === 'hint' ? 'nodes-hint' : `warnings ${level}`}>
+            {level !== 'hint' && (
+              <strong>{code === 'not-current' ? <DataAge node={node} /> : `${title}.`}</strong>
+            )}{' '}
+            {reason} <Advice problem={problem} />{' '}
+            {code === 'approval' && (
+              <PageLink to={buildUrl('/nodes', { find: node.hostname })}>Review the request</PageLink>
+            )}
+          </p>
+        )
+      })}
+    </>
+  )
 }
 
-function SilenceNotice({ agent }: { readonly agent: ApiRow }) {
-  const { status, reason, lastChanged } = agent
-  if (status === 'Fresh') return null
-  const style = `warnings ${status === 'Rotten' ? 'bad' : 'warning'}`
-  if (getDevice(agent))
-    return (
-      <p class={style}>
-        <strong>
-          {lastChanged === null
-            ? 'This device has never been read.'
-            : 'The data below is from the last successful poll, and the state since is unknown.'}
-        </strong>{' '}
-        Status: {String(reason)}.
-      </p>
-    )
+function DataAge({ node: { device, lastChanged } }: { readonly node: NodeRow }) {
+  if (lastChanged === null)
+    return <>{device ? 'This device has never been read.' : 'This node has never reported.'}</>
   return (
-    <p class={style}>
-      <strong>
-        This node last reported <Age time={1000 * Number(lastChanged)} />.
-      </strong>{' '}
-      Its data below is from then, and its state since is unknown. Agent: {String(reason)}.
-    </p>
+    <>
+      {device ? 'This device was last read' : 'This node last reported'} <Age time={1000 * lastChanged} />.
+      Its data below is from then, and its state since is unknown.
+    </>
   )
 }

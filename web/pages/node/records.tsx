@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { getResponseRows, toTableData } from '../../lib/api-rows.ts'
 import { getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
@@ -9,30 +9,30 @@ import type { LazyTableRow } from '../../lib/table/cells.ts'
 import { useReferenceTime } from '../../lib/time.ts'
 import { LinkTable } from '../topology/link-table.tsx'
 import { listCaveats } from '../topology/problems.ts'
-import { useTopology } from '../topology/use-topology.ts'
-import { NotProvidedSection } from './device.tsx'
+import type { useTopology } from '../topology/use-topology.ts'
+import { NotProvidedSection } from './not-provided.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import { useNodeQuery } from './use-node-query.ts'
 
 /** Section titles, by query name. */
 const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbors', bfd: 'BFD sessions', clag: 'MLAG' }
-const HISTORY_QUERIES = { events: 'Events (last 24 hours)', 'key-changes': 'Key changes (last 24 hours)' }
+const HISTORY_QUERIES = { events: 'Events (last 24 hours)' }
 const SESSION_INTERVAL_MS = 15_000
 const HISTORY_INTERVAL_MS = 60_000
 const AGE_REFRESH_MS = 10_000
 const DAY_MS = 86_400_000
 /** The host is implied by the page, and the message already summarizes the other fields. */
-const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers', 'layer']
+const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers']
 
 interface NodeLinksProps {
   readonly hostname: string
+  readonly topology: ReturnType<typeof useTopology>
   /** Set for a host without an agent. It is shown above the links, if a neighbor reports the host. */
   readonly agentless?: ComponentChildren
 }
 
-export function NodeLinks({ hostname, agentless }: NodeLinksProps) {
-  // The name of a host without an agent may not be a valid parameter.
-  const { data, error, isStale } = useTopology(useLocation().around, agentless ? '' : hostname)
+export function NodeLinks({ hostname, topology, agentless }: NodeLinksProps) {
+  const { data, error, isStale } = topology
   const staleness = ['Link data is stale.', error?.message ?? []].flat().join(' ')
   const problem = (error || isStale) && (
     <WarningBanner messages={[data || !error ? staleness : error.message]} level="bad" />
@@ -59,7 +59,7 @@ interface NodeRecordsProps {
   readonly isCurrent: boolean
 }
 
-/** Shows a node's sessions, and its recent events and changes. */
+/** Shows a node's sessions, and its recent events. */
 export function NodeRecords({
   notProvided,
   ...props
@@ -119,9 +119,6 @@ function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionPro
       <div class="node-toolbar">
         <h2>{title}</h2>
         {!isCurrent && !isHistorical && <span class="muted">as last reported</span>}
-        {queryName === 'key-changes' && (
-          <PageLink to={buildUrl('/network/changes', { hostname })}>All changes</PageLink>
-        )}
       </div>
       <QueryProblems polls={[poll]} />
       {data && isHistorical && isEmpty && <p class="muted">None.</p>}

@@ -7,7 +7,8 @@ import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { useReferenceTime, useTimeZone } from '../../lib/time.ts'
 import { formatZone } from '../../lib/time-text.ts'
 import { ChartCard, SampleValue } from './chart-card.tsx'
-import { NotProvidedSection } from './device.tsx'
+import { ChartMarksContext, MarkLegend } from './chart-marks.tsx'
+import { NotProvidedSection } from './not-provided.tsx'
 import { PortSection } from './port-charts.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import {
@@ -20,6 +21,7 @@ import {
   type StepGrid,
 } from './series.ts'
 import { UNITS } from './units.ts'
+import { useChartMarks } from './use-chart-marks.ts'
 import { type ChartScope, useNodeQuery, useSeriesQuery } from './use-node-query.ts'
 
 const UNAVAILABLE_STATUS = 503
@@ -38,9 +40,10 @@ export function NodeStatistics({
   const isUnavailable = series.error?.status === UNAVAILABLE_STATUS && series.error.code !== 'busy'
   const hasDatabase = series.data !== undefined || !isUnavailable
   const scope = { hostname, range, isCurrent, hasDatabase }
+  const marks = useChartMarks(series.data && hostname, range)
   const names = RANGES.map(({ name }) => name).join(', ')
   return (
-    <>
+    <ChartMarksContext.Provider value={marks.all}>
       {!hasDatabase && (
         <WarningBanner
           messages={[
@@ -53,9 +56,12 @@ export function NodeStatistics({
           messages={[`Invalid range "${typed}": expected one of ${names}. Showing ${range.name}.`]}
         />
       )}
-      <PortSection scope={scope}>{hasDatabase && <RangePicker range={range} />}</PortSection>
+      <PortSection scope={scope}>
+        {hasDatabase && <RangePicker range={range} />}
+        {series.data && <MarkLegend marks={marks} />}
+      </PortSection>
       <ResourceSection scope={scope} series={hasDatabase ? series : undefined} isPolled={isPolled} />
-    </>
+    </ChartMarksContext.Provider>
   )
 }
 

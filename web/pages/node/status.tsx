@@ -1,7 +1,5 @@
 import { useState } from 'preact/hooks'
-import { formatAge } from '../../../src/base/text/format/duration.ts'
 import {
-  involvesHost,
   isFullyEvaluated,
   isOpen,
   isOutdated,
@@ -12,37 +10,35 @@ import { Age } from '../../components/age.tsx'
 import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'
-import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
+import { type ApiResponse, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
 import { toDisplayName } from '../../lib/query-catalog.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { useReferenceTime } from '../../lib/time.ts'
 import { useAlerts } from '../alerts/use-alerts.tsx'
-import { describePolling, getDevice } from './device.tsx'
-import { useNodeQuery } from './use-node-query.ts'
+import { groupAlertsByHost } from '../nodes/node-health.ts'
 
 const INITIAL_ALERTS = 4
 /** `check all` reads the whole network even for one host, and holds up other queries: 14 s at 1,000 nodes. */
 const MAX_AUTO_CHECKED_NODES = 100
 /** An older result is no longer green. */
 const MAX_CHECK_AGE_MS = 60_000
-const INVENTORY_INTERVAL_MS = 300_000
 
 interface StatusProps {
   readonly hostname: string
   /** Undefined for a node that only its neighbors report. */
-  readonly agent: ApiRow | undefined
+  readonly status: string | undefined
 }
 
 /** Shows what is wrong on a node: its open alerts, and the checks that fail or are incomplete. */
-export function NodeStatus({ hostname, agent }: StatusProps) {
+export function NodeStatus({ hostname, status }: StatusProps) {
   const { around } = useLocation()
   const poll = useAlerts()
   const [isExpanded, setExpanded] = useState(false)
-  const alerts = poll.data?.alerts.filter((alert) => isOpen(alert) && involvesHost(alert, hostname)) ?? []
+  const alerts = groupAlertsByHost(poll.data?.alerts.filter(isOpen) ?? []).get(hostname) ?? []
   const shown = isExpanded ? alerts : alerts.slice(0, INITIAL_ALERTS)
   const isCertain = poll.data !== undefined && !isOutdated(poll) && isFullyEvaluated(poll.data)
-  const revision = [agent?.status, ...alerts.map(({ id }) => id)].join()
+  const revision = [status, ...alerts.map(({ id }) => id)].join()
   return (
     <section class="card node-problems" aria-label="Problems">
       <h2>Alerts</h2>
@@ -58,7 +54,7 @@ export function NodeStatus({ hostname, agent }: StatusProps) {
           Show {alerts.length - shown.length} more
         </button>
       )}
-      {agent && (poll.data ?? poll.error) && <NodeChecks key={revision} hostname={hostname} />}
+      {status && (poll.data ?? poll.error) && <NodeChecks key={revision} hostname={hostname} />}
     </section>
   )
 }
@@ -127,41 +123,5 @@ function CheckResults({
         </span>
       )}
     </>
-  )
-}
-
-/** Shows the node's inventory and the details of its agent. */
-export function SystemInformation({ hostname, agent }: StatusProps & { readonly agent: ApiRow }) {
-  const now = useReferenceTime()
-  const inventory = useNodeQuery('inventory-brief', { hostname }, INVENTORY_INTERVAL_MS)
-  const [system = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
-  // A silent node may be powered off.
-  const isFresh = agent.status === 'Fresh'
-  const device = getDevice(agent)
-  const details: Readonly<Record<string, unknown>> = {
-    Model: system.switch,
-    OS: system.os,
-    CPU: system.cpu,
-    ASIC: system.asic,
-    Ports: system.ports,
-    Agent: device ? undefined : agent.version,
-    Uptime:
-      isFresh && typeof agent.sysUptime === 'number' ? formatAge(now - agent.sysUptime * 1000) : 'unknown',
-    ...(device ? describePolling(device) : { 'NTP sync': isFresh ? agent.ntpSync : 'unknown' }),
-  }
-  return (
-    <div class="card">
-      <dl class="node-system" aria-label="System information">
-        {Object.entries(details).map(([label, value]) =>
-          value === undefined || value === null || value === '' ? null : (
-            <div key={label}>
-              <dt>{label}</dt>
-              <dd>{String(value)}</dd>
-            </div>
-          ),
-        )}
-      </dl>
-      <WarningBanner messages={inventory.error ? [inventory.error.message] : []} level="bad" />
-    </div>
   )
 }

@@ -1,0 +1,21 @@
+import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
+
+/**
+ * Returns the action that approves a node's request, if it has one with a fingerprint. The command names the
+ * fingerprint that was shown, so that another agent cannot claim the hostname before the confirmation.
+ */
+export function createApproveAction({ hostname, status, asking }: NodeRecord): AdminAction | undefined {
+  if (!asking?.fingerprint) return undefined
+  const { fingerprint, address } = asking
+  return {
+    title: `Approve ${hostname}`,
+    description:
+      `Any machine can claim this name${address === null ? '' : ` and the address ${address}`}. ` +
+      `Approve it only if "netq config show server" on the node prints the fingerprint ${fingerprint}.`,
+    toWords: () => ['config', 'ts', 'accept', 'agent', hostname, 'fingerprint', fingerprint],
+    hasPreview: true,
+    // It locks out the agent that has the name now.
+    ...(status !== 'Pending' && { isDestructive: true }),
+  }
+}

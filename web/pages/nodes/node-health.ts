@@ -1,0 +1,56 @@
+/* Combines a node's reporting with its alerts. */
+
+import { type ApiAlert, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
+import { type CellLevel, LEVEL_ORDER } from '../../lib/table/status.ts'
+
+export interface NodeHealth {
+  readonly level: CellLevel
+  readonly label: string
+}
+
+/**
+ * How far the absence of problems can be trusted. `stale`: the nodes could not be read lately. `unevaluated`:
+ * alerts may be missing. `past`: the history does not record whether they were evaluated.
+ */
+export type Evidence = 'complete' | 'past' | 'unevaluated' | 'stale'
+
+const QUIET_HEALTH: Readonly<Record<Evidence, NodeHealth>> = {
+  complete: { level: 'good', label: 'Healthy' },
+  past: { level: 'unused', label: 'Reporting' },
+  unevaluated: { level: 'unknown', label: 'Reporting' },
+  stale: { level: 'unknown', label: 'Unknown' },
+}
+
+/** Returns the alerts of each node that they name or cut off, in their given order. */
+export function groupAlertsByHost(alerts: readonly ApiAlert[]): ReadonlyMap<string, readonly ApiAlert[]> {
+  const byHost = new Map<string, ApiAlert[]>()
+  for (const alert of alerts) {
+    const { hostname, cause, conditions, affected = [] } = alert
+    const named = conditions.flatMap((condition) => [condition.hostname, condition.peer])
+    for (const name of new Set([hostname, cause?.hostname, ...affected, ...named]))
+      if (name) byHost.set(name, [...(byHost.get(name) ?? []), alert])
+  }
+  return byHost
+}
+
+function describeAlert(alert: ApiAlert, hostname: string): NodeHealth {
+  if (![alert.hostname, alert.cause?.hostname].includes(hostname))
+    return { level: 'warning', label: 'Affected' }
+  return isSevere(alert) ? { level: 'bad', label: 'Fault' } : { level: 'warning', label: 'Warning' }
+}
+
+export const rankHealth = ({ level }: NodeHealth): number => LEVEL_ORDER.indexOf(level)
+
+/** @param alerts the node's open alerts */
+export function evaluateHealth(
+  node: NodeRecord,
+  alerts: readonly ApiAlert[],
+  evidence: Evidence,
+): NodeHealth {
+  const findings = [
+    ...node.problems.flatMap(({ level, title }) => (level === 'hint' ? [] : { level, label: title })),
+    ...alerts.map((alert) => describeAlert(alert, node.hostname)),
+  ]
+  return findings.sort((a, b) => rankHealth(a) - rankHealth(b))[0] ?? QUIET_HEALTH[evidence]
+}

@@ -1,0 +1,26 @@
+import { isFullyEvaluated, isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
+import type { PollState } from '../../lib/api.ts'
+import type { ApiResponse } from '../../lib/api-rows.ts'
+import { type UrlParams, useLocation } from '../../lib/router.ts'
+import { useAlerts } from '../alerts/use-alerts.tsx'
+import { useNodeQuery } from '../node/use-node-query.ts'
+import type { Evidence } from './node-health.ts'
+
+interface NodesResponse extends ApiResponse {
+  readonly nodes: readonly NodeRecord[]
+}
+
+/** Polls the nodes and the alerts, or reads them for the selected time. */
+export function useNodes(params: UrlParams, intervalMs: number) {
+  const { around } = useLocation()
+  const nodes = useNodeQuery('nodes', params, intervalMs) as PollState<NodesResponse>
+  const alerts = useAlerts()
+  const getEvidence = (): Evidence => {
+    if (isOutdated(nodes)) return 'stale'
+    if (!alerts.data || isOutdated(alerts)) return 'unevaluated'
+    if (around !== undefined) return 'past'
+    return isFullyEvaluated(alerts.data) ? 'complete' : 'unevaluated'
+  }
+  return { nodes, alerts, evidence: getEvidence() }
+}
