@@ -57,7 +57,7 @@ it('marks polled devices, with their states and what they do not provide', async
   expect(await resources.textContent()).not.toContain('Disk')
 
   await page.goto('/node?hostname=spine02')
-  await page.getByText('Polled device: login refused').waitFor()
+  await page.getByText('Login refused', { exact: true }).waitFor()
   await page.getByText('login refused, last read 1h:0m:0s ago: the user is unknown').first().waitFor()
   await page.waitForTimeout(1500)
 

@@ -161,7 +161,7 @@ it('shows nothing that a silent node reported as good or current', async () => {
   const { page } = await openConsole()
   await page.goto('/node?hostname=leaf02')
   const texts = [
-    'Agent rotten',
+    'Not reporting',
     'This node last reported 10m:0s ago',
     '7.5%, 10m:0s ago',
     'last seen up',

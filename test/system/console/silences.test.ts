@@ -43,3 +43,28 @@ it('silences a node from its alert, marks it on the map, and ends the silence on
   expect(JSON.parse(await netq('leaf01 show silences json')).silences).toMatchObject([{ state: 'scheduled' }])
   expect(errors).toEqual([])
 })
+
+it('approves a new node from the list, silences it in one click, and undoes that', async () => {
+  const master = await consoles.cluster.master()
+  const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out
+  await netq('set enrollment approve')
+  consoles.startAgent('edge07', sensorsTable, [])
+  const { page, errors } = await consoles.openLoggedIn(master)
+  await page.getByRole('link', { name: '1 node waits for approval' }).click()
+  await page.getByRole('row', { name: 'edge07' }).getByRole('button', { name: 'Approve' }).click()
+  const [{ fingerprint }] = JSON.parse(await netq('show enrollment json')).asking
+  const form = page.getByRole('region', { name: 'Approve edge07' })
+  await form.getByText(`accept agent edge07 fingerprint ${fingerprint}`).waitFor()
+  await form.getByRole('button', { name: 'Approve edge07' }).click()
+  await page.getByRole('link', { name: 'edge07' }).click()
+
+  const listSilences = async () => JSON.parse(await netq('edge07 show silences json')).silences
+  await page.getByRole('button', { name: 'Silence for 1 hour' }).click()
+  await page.getByText('Silenced edge07 until').waitFor()
+  const [{ until: end }] = await listSilences()
+  expect((1000 * end - Date.now()) / 3_600_000).toBeCloseTo(1, 1)
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await page.getByRole('button', { name: 'Silence for 1 hour' }).waitFor()
+  expect(await listSilences()).toEqual([])
+  expect(errors).toEqual([])
+})

@@ -23,6 +23,7 @@ import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { routeByPath } from '../../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../../src/query/service/scheduler.ts'
+import type { PendingAgent } from '../../../src/settings/enrollment/schema.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -48,6 +49,8 @@ export class SyntheticConsole {
   traceNetwork: StoreReader | undefined
   /** A separate history for traces over a range, if set. */
   traceHistory: HistoryFixture['history'] | undefined
+  /** The agents that wait for approval now. */
+  pendingAgents: readonly PendingAgent[] = []
   /** Added to each query, so that the queries of a page are pending together, as on a large network. */
   queryDelayMs = 0
   readonly address = `http://${freshAddresses()[0]}:9443`
@@ -112,6 +115,7 @@ export class SyntheticConsole {
     const suppressions = undefined
     const servers = undefined
     const store = (PATH_QUERIES.includes(request.question) && this.traceNetwork) || past.openAt(at, NOW)
+    if (request.args.around !== true) store.asking = async () => this.pendingAgents
     if (SAMPLE_QUERIES.includes(request.question) && request.args.around !== true) {
       const { past: _, ...health } = await store.health()
       store.health = async () => health

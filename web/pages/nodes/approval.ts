@@ -13,7 +13,7 @@ export function createApproveAction({ hostname, status, asking }: NodeRecord): A
     description:
       `Any machine can claim this name${address === null ? '' : ` and the address ${address}`}. ` +
       `Approve it only if "netq config show server" on the node prints the fingerprint ${fingerprint}.`,
-    toWords: () => ['config', 'ts', 'accept', 'agent', hostname, 'fingerprint', fingerprint],
+    toWords: () => ['accept', 'agent', hostname, 'fingerprint', fingerprint],
     hasPreview: true,
     // It locks out the agent that has the name now.
     ...(status !== 'Pending' && { isDestructive: true }),

@@ -58,7 +58,7 @@ export function NodesPage() {
       <div class="title">
         <h1>Nodes</h1>
         <LiveIndicator poll={nodes} isOutdated={evidence === 'stale'} />
-        {rows.length > 0 && <PageLink to="/settings/setup">Add nodes</PageLink>}
+        {rows.length > 0 && <PageLink to="/settings">Add nodes</PageLink>}
       </div>
       <RequestFailure error={nodes.error} />
       <WarningBanner
@@ -180,8 +180,8 @@ function NoNodes({ isPast }: { readonly isPast: boolean }) {
     <div class="card nodes-empty">
       <h2>No nodes yet</h2>
       <p>
-        <PageLink to="/settings/setup">Create the install line</PageLink>, and paste it on each Linux switch
-        or server. <code class="node-command">sudo netq setup node</code> on a server prints it too.
+        <PageLink to="/settings">Create the install line</PageLink>, and paste it on each Linux switch or
+        server. <code class="node-command">sudo netq setup node</code> on a server prints it too.
       </p>
       <p>
         If a switch or router cannot run the agent,{' '}

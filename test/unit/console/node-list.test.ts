@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest'
+import { buildNodeRows, parseSortOrder, searchRows, sortRows } from '../../../web/pages/nodes/node-rows.ts'
+
+const toNode = (hostname, overrides = {}) => ({
+  hostname,
+  status: 'Fresh',
+  problems: [],
+  role: null,
+  addresses: [],
+  labels: {},
+  asking: null,
+  ...overrides,
+})
+const NODES = [
+  toNode('bare', { problems: [{ level: 'hint', title: 'No time daemon' }] }),
+  toNode('leaf01', { role: 'border', labels: { role: 'border' }, addresses: [{ address: '10.0.0.11' }] }),
+  toNode('new', { asking: {}, problems: [{ level: 'warning', title: 'Waits for approval' }] }),
+  toNode('server01'),
+  toNode('spine01', { os: 'Cumulus Linux' }),
+]
+const ALERT = { severity: 'CRITICAL', hostname: 'spine01', conditions: [], affected: ['server01'] }
+const TIERS = ['leaf01', 'spine01'].map((hostname, i) => ({ hostname, tier: i + 1 }))
+const rows = buildNodeRows(NODES, [ALERT], TIERS, 'complete')
+const listNames = (some) => some.map(({ hostname }) => hostname)
+
+test('requests come first, then the culprit, then its victims; a hint is no problem', () => {
+  expect(
+    sortRows(rows, parseSortOrder('constructor')).map((row) => `${row.hostname} ${row.health.label}`),
+  ).toEqual([
+    'new Waits for approval',
+    'spine01 Fault',
+    'server01 Affected',
+    'bare Healthy',
+    'leaf01 Healthy',
+  ])
+})
+
+test.for(['past', 'unevaluated', 'stale'])('no node is good on %s evidence', (evidence) => {
+  expect(buildNodeRows(NODES, [], [], evidence).map(({ health }) => health.level)).not.toContain('good')
+})
+
+test('the label wins over the cabling, and nodes without a role sort last', () => {
+  const roles = sortRows(rows, parseSortOrder('-role')).map(({ role, isRoleInferred }) => [
+    role,
+    isRoleInferred,
+  ])
+  expect(roles.slice(0, 3)).toEqual([
+    ['spine', true],
+    ['border', false],
+    [null, false],
+  ])
+})
+
+test('the search takes words or a label selector', () => {
+  const searches = ['10.0.0.11', ' cumulus SPINE ', 'role=bord*', 'role=', '(']
+  expect(searches.map((find) => listNames(searchRows(rows, find)))).toEqual([
+    ['leaf01'],
+    ['spine01'],
+    ['leaf01'],
+    [],
+    [],
+  ])
+})
