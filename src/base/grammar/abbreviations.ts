@@ -48,6 +48,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['isis', { minChars: 2 }],
   ['junit', { minChars: 2 }],
   ['labels', { minChars: 2 }],
+  ['nodes', { minChars: 3, after: /\bshow$/ }],
   ['outages', { minChars: 2 }],
   ['mcp', { minChars: 3 }],
   ['mlag', { minChars: 2, after: /\bshow$/ }],

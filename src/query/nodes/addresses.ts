@@ -7,7 +7,7 @@ import type { MissingRowsCallback, StoreReader } from '../definitions/store-read
 
 const MAX_ADDRESSES = 4
 const MAX_FIELD_CHARS = 64
-const LOOPBACK_INTERFACE = /^(lo|lo\d+(\.\d+)?|loopback ?\d+)$/i
+const LOOPBACK_INTERFACE = /^(lo|lo\d+(\.\d+)?|loopback\s?\d+)$/i
 const LOCAL_ADDRESS = /^(fe80:|169\.254\.|127\.|::1\/)/i
 
 function classifyInterface(name: string): NodeAddress['use'] {

@@ -3,7 +3,7 @@
 import { quotaReasons } from '../../base/messages/quota-reasons.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
-import { type AgentLiveness, hasClockSkew } from '../../network/state/agent-liveness.ts'
+import { type AgentLiveness, hasClockSkew, isPolled } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { DeviceState } from '../../poller/definitions/device-state.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -106,7 +106,9 @@ export function listClockProblems(agent: AgentRecord, lacksTimeDaemon: boolean):
   const advice = lacksTimeDaemon
     ? 'Install a time daemon: apt-get install chrony'
     : 'Check its time servers: netq show ntp'
-  if (hasClockSkew(agent)) {
+  // The skew of a device is that of its poller, and no daemon can be installed on it.
+  const hasAgent = !isPolled(agent)
+  if (hasAgent && hasClockSkew(agent)) {
     const reason = `Its clock is ${formatAge(Math.abs(agent.skew))} ${agent.skew > 0 ? 'behind' : 'ahead'}.`
     return [{ code: 'clock-skew', level: 'warning', title: 'Clock is off', reason, advice }]
   }
@@ -115,7 +117,7 @@ export function listClockProblems(agent: AgentRecord, lacksTimeDaemon: boolean):
     return [{ code: 'clock-unsynchronized', level: 'warning', title: 'Clock may drift', reason, advice }]
   }
   const reason = 'No time daemon runs, so its clock may drift.'
-  return lacksTimeDaemon
+  return hasAgent && lacksTimeDaemon
     ? [{ code: 'no-time-daemon', level: 'hint', title: 'No time daemon', reason, advice }]
     : []
 }

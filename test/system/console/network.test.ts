@@ -180,7 +180,7 @@ it('links each hostname to its node page', async () => {
   expect((await readCells(page, 'Links')).slice(0, 4)).toEqual(['down', 'swp51', 'spine01', 'swp1'])
   await page.getByRole('cell', { name: 'Interface down', exact: true }).waitFor()
   await page.getByRole('cell', { name: /^LINK: leaf01 swp51: state changed from up to down/ }).waitFor()
-  await page.getByRole('cell', { name: 'state: up -> down' }).first().waitFor()
+  await page.getByRole('list', { name: 'Changes' }).getByText('state: up -> down').first().waitFor()
   expect(await findA11yViolations(page)).toEqual([])
 
   await page.goto(`/node?hostname=${encodeURIComponent(MARKUP)}`)

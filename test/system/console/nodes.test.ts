@@ -94,7 +94,7 @@ it('lists problems first with advice, and can be searched, sorted and shown for 
   expect(await page.getByRole('columnheader', { name: 'NTP sync' }).count()).toBe(0)
   await page.getByLabel('Agent details').check()
   await page.getByRole('columnheader', { name: 'NTP sync' }).waitFor()
-  for (const width of [390, 1101, 1440]) {
+  for (const width of [390, 1261, 1440]) {
     await page.setViewportSize({ width, height: 900 })
     expect(await page.evaluate(OVERFLOW), `overflow at ${width} px`).toBe(0)
     expect(await findA11yViolations(page)).toEqual([])

@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
-import { PageLink } from '../../components/common.tsx'
+import { LoadingIndicator, PageLink } from '../../components/common.tsx'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
 import type { PollState } from '../../lib/api.ts'
 import { buildUrl, toRangeParams, useLocation } from '../../lib/router.ts'
+import { QueryProblems } from './query-problems.tsx'
 import { useNodeQuery } from './use-node-query.ts'
 
 const POLL_INTERVAL_MS = 30_000
@@ -22,11 +23,16 @@ export function RecentChanges({ hostname }: { readonly hostname: string }) {
         </h2>
         <PageLink to={buildUrl('/network/changes', params)}>All changes</PageLink>
       </div>
-      <KeyChangeList
-        state={poll}
-        limit={limit}
-        emptyText="No changes to configuration, services, links or sessions."
-      />
+      <QueryProblems polls={[poll]} />
+      {!poll.data && !poll.error && <LoadingIndicator />}
+      {poll.data && (
+        <KeyChangeList
+          // Without the notes, which the page shows once each.
+          state={{ data: { 'key-changes': poll.data['key-changes'] } }}
+          limit={limit}
+          emptyText="No changes to configuration, services, links or sessions."
+        />
+      )}
       {hiddenCount > 0 && (
         <button type="button" onClick={() => setLimit(Number.POSITIVE_INFINITY)}>
           Show {hiddenCount} more

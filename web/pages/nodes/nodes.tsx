@@ -97,7 +97,7 @@ function NodeList({ rows, onApprove }: NodeListProps) {
         <input
           type="search"
           aria-label="Search nodes"
-          placeholder="Name, address, platform or role=leaf"
+          placeholder="Name, address, platform or site=ams"
           value={find}
           autocapitalize="none"
           spellcheck={false}

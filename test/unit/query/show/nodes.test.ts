@@ -51,6 +51,7 @@ test('each problem says why and what to do, and a missing time daemon is only a 
     agent('fine'),
     agent('late', { skew: 30 * SECOND }),
     polledDevice('locked', { state: 'login-refused' }),
+    polledDevice('polled', {}, { skew: 30 * SECOND }),
     agent('silent', { seen: NOW - HOUR }, { ntpSync: false }),
     agent('unread', {}, { unreadable: { bgp: { since: NOW, why: 'vtysh timed out' } } }),
   ])
