@@ -79,7 +79,7 @@ const listHealth = (page: Page) => readColumn(page, '.node-health-cell > .state'
 
 it('lists problems first with advice, and can be searched, sorted and shown for an earlier time', async () => {
   const { page, errors } = await openConsole()
-  await page.goto('/cluster')
+  await page.goto('/overview')
   await page.getByRole('link', { name: '1 node waits for approval' }).click()
   await expect
     .poll(() => listHealth(page))

@@ -2,6 +2,7 @@
 
 import { type ApiAlert, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
+import { getCulprit, listVictims } from '../../lib/alert-subjects.ts'
 import { type CellLevel, LEVEL_ORDER } from '../../lib/table/status.ts'
 
 export interface NodeHealth {
@@ -26,17 +27,16 @@ const QUIET_HEALTH: Readonly<Record<Evidence, NodeHealth>> = {
 export function groupAlertsByHost(alerts: readonly ApiAlert[]): ReadonlyMap<string, readonly ApiAlert[]> {
   const byHost = new Map<string, ApiAlert[]>()
   for (const alert of alerts) {
-    const { hostname, cause, conditions, affected = [] } = alert
+    const { hostname, cause, conditions } = alert
     const named = conditions.flatMap((condition) => [condition.hostname, condition.peer])
-    for (const name of new Set([hostname, cause?.hostname, ...affected, ...named]))
+    for (const name of new Set([hostname, cause?.hostname, ...listVictims(alert), ...named]))
       if (name) byHost.set(name, [...(byHost.get(name) ?? []), alert])
   }
   return byHost
 }
 
 function describeAlert(alert: ApiAlert, hostname: string): NodeHealth {
-  if (![alert.hostname, alert.cause?.hostname].includes(hostname))
-    return { level: 'warning', label: 'Affected' }
+  if (getCulprit(alert) !== hostname) return { level: 'warning', label: 'Affected' }
   return isSevere(alert) ? { level: 'bad', label: 'Fault' } : { level: 'warning', label: 'Warning' }
 }
 

@@ -24,8 +24,8 @@ export function AgentsCard({ agents, isCurrent }: AgentsCardProps) {
   return (
     <OverviewCard
       title={agents?.some(({ device }) => device) ? 'Agents and devices' : 'Agents'}
-      to="/network/agents"
-      linkText="All agents"
+      to="/nodes"
+      linkText="All nodes"
     >
       {agents ? (
         <ul class="overview-counts" aria-label="Agent counts">

@@ -13,6 +13,7 @@ import {
   selectCheckResults,
 } from '../../../src/detect/definitions/alerts/network-verdict.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { ApprovalNotice } from '../../components/approval-notice.tsx'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type PollState, useSession } from '../../lib/api.ts'
@@ -83,6 +84,7 @@ export function OverviewPage() {
           New here? <PageLink to="/settings">Set up netq</PageLink>: add nodes, and choose where pages go.
         </p>
       )}
+      <ApprovalNotice />
       <RequestFailure error={worstPoll.error} />
       <div class="overview">
         <div>
