@@ -114,11 +114,26 @@ it('groups and names the racks by the labels site and rack', () => {
 })
 
 describe('a fault on the map', () => {
-  const names = ['spine01', 'leaf01', 'leaf02', 'leaf03', 'server01', 'db']
-  const nodes = names.map((hostname) => ({ hostname, agentStatus: 'Fresh', problems: [] }))
-  const links = names
-    .slice(1, 4)
-    .map((hostname) => ({ hostname, peerHostname: 'spine01', state: 'up', problems: [] }))
+  const tiers = { spine01: 2, leaf01: 1, leaf02: 1, leaf03: 1, server01: 0, server02: 0, db: 0 }
+  const nodes = Object.entries(tiers).map(([hostname, tier]) => ({
+    hostname,
+    tier,
+    agentStatus: 'Fresh',
+    problems: [],
+  }))
+  const uplinks = {
+    leaf01: 'spine01',
+    leaf02: 'spine01',
+    leaf03: 'spine01',
+    server01: 'leaf02',
+    server02: 'leaf01',
+  }
+  const links = Object.entries(uplinks).map(([hostname, peerHostname]) => ({
+    hostname,
+    peerHostname,
+    state: 'up',
+    problems: [],
+  }))
   const graph = toGraph({ nodes, links } as never)
   const host = { hostname: 'db', problems: [], endpoints: [{ name: 'db', address: '10.1.0.9' }] }
   const withHost = { ...graph, nodes: new Map([...graph.nodes, ['db', host as never]]) }
@@ -141,12 +156,8 @@ describe('a fault on the map', () => {
     expect(lostPaths.map(({ hosts }) => hosts)).toEqual([['db', 'server01']])
   })
 
-  it("narrows a large network to the fault's nodes and the culprit's neighbors", () => {
-    expect([...selectFaultArea(withHost, fault).nodes.keys()]).toEqual([
-      'spine01',
-      'leaf01',
-      'server01',
-      'db',
-    ])
+  it("narrows a large network to the fault's nodes and the switches next to them", () => {
+    const { nodes } = selectFaultArea(withHost, fault)
+    expect([...nodes.keys()]).toEqual(['spine01', 'leaf01', 'leaf02', 'server01', 'db'])
   })
 })

@@ -5,7 +5,7 @@ import {
   type FaultRole,
   type TopologyFault,
 } from '../../../src/query/definitions/topology.ts'
-import type { MapGraph, Subgraph } from './graph.ts'
+import type { MapGraph, MapNode, Subgraph } from './graph.ts'
 
 /** Those of several faults. More lines would hide the cables. */
 const MAX_DRAWN_PATHS = 12
@@ -51,15 +51,23 @@ export function markFaults(faults: readonly TopologyFault[], { nodes }: MapGraph
   }
 }
 
-/** Selects the nodes that a fault concerns and the culprit's neighbors, with the links among them. */
+/**
+ * Selects the nodes that a fault concerns, with the links among them. The switches next to its culprit and to
+ * its hosts show where those are.
+ */
 export function selectFaultArea(graph: MapGraph, fault: TopologyFault): Subgraph {
   const { roles, lostPaths } = markFaults([fault], graph)
-  const hasProblem = ({ problems }: { readonly problems: readonly { readonly alertId: string | null }[] }) =>
+  const hasProblem = ({ problems }: Pick<MapNode, 'problems'>) =>
     problems.some(({ alertId }) => alertId === fault.alertId)
-  const concerned = graph.bundles.filter(
-    ({ hosts, links }) => links.some(hasProblem) || hosts.some((name) => name === fault.culprit),
-  )
-  const names = new Set([...roles.keys(), ...[...lostPaths, ...concerned].flatMap(({ hosts }) => hosts)])
+  const failed = graph.bundles.filter(({ links }) => links.some(hasProblem))
+  const concerned = new Set([...roles.keys(), ...[...lostPaths, ...failed].flatMap(({ hosts }) => hosts)])
+  const isHost = (name: string) => graph.nodes.get(name)?.tier === 0
+  const switches = graph.bundles
+    .filter(({ hosts }) =>
+      hosts.some((name) => name === fault.culprit || (concerned.has(name) && isHost(name))),
+    )
+    .flatMap(({ hosts }) => hosts.filter((name) => !isHost(name)))
+  const names = new Set([...concerned, ...switches])
   const nodes = new Map([...graph.nodes].filter(([name, node]) => names.has(name) || hasProblem(node)))
   const bundles = graph.bundles.filter(({ hosts }) => hosts.every((name) => nodes.has(name)))
   return { nodes, bundles, found: new Set() }

@@ -3,7 +3,7 @@ import { type Area, CLEARANCE_PX, type Floor } from './geometry.ts'
 
 const MIN_HEIGHT_PX = 248
 const BOX_PX = { height: 28, groupHeight: 40, maxWidth: 112, maxGap: 40, minGap: 2 * CLEARANCE_PX }
-const MIN_ROW_GAP_PX = 32
+const MIN_ROW_GAP_PX = 44
 /** A group is this many times as wide as a single node. */
 const GROUP_WEIGHT = 2
 /** Room for the icons on the corners of the top row, and for arcs above it and below the last. */
