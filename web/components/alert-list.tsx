@@ -68,26 +68,32 @@ export function AlertList({ label, alerts }: AlertListProps) {
   )
 }
 
-/** Says who lost what, what failed, and why, in that order. */
 function AlertEntry({ alert }: { readonly alert: ApiAlert }) {
-  const victims = describeVictims(alert)
   return (
     <li>
       <StatusIcon level={getAlertLevel(alert)} />
-      <div>
-        <PageLink to={`/alerts/${alert.id}`} class="alert-summary">
-          {victims ?? alert.summary}
-        </PageLink>
-        {victims !== undefined && <p>{alert.fault}</p>}
-        {alert.cause && (
-          <p>
-            <span class="muted">Probable cause:</span> {alert.cause.hostname} {alert.cause.text}
-          </p>
-        )}
-        <AlertFacts alert={alert} />
-      </div>
+      <AlertDescription alert={alert} />
       <AcknowledgeForm alert={alert} />
     </li>
+  )
+}
+
+/** Says who lost what, what failed, and why, in that order. */
+export function AlertDescription({ alert }: { readonly alert: ApiAlert }) {
+  const victims = describeVictims(alert)
+  return (
+    <div>
+      <PageLink to={`/alerts/${alert.id}`} class="alert-summary">
+        {victims ?? alert.summary}
+      </PageLink>
+      {victims !== undefined && <p>{alert.fault}</p>}
+      {alert.cause && (
+        <p>
+          <span class="muted">Probable cause:</span> {alert.cause.hostname} {alert.cause.text}
+        </p>
+      )}
+      <AlertFacts alert={alert} />
+    </div>
   )
 }
 

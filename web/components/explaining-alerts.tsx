@@ -3,8 +3,8 @@ import { pluralize } from '../../src/base/text/format/plurals-and-periods.ts'
 import { type ApiAlert, isOutdated } from '../../src/detect/definitions/alerts/api-alerts.ts'
 import { type AlertSubject, findExplainingAlerts } from '../lib/alert-subjects.ts'
 import { useAlerts } from '../pages/alerts/use-alerts.tsx'
-import { AlertFacts, getAlertLevel } from './alert-list.tsx'
-import { PageLink, StatusIcon } from './common.tsx'
+import { AlertDescription, getAlertLevel } from './alert-list.tsx'
+import { StatusIcon } from './common.tsx'
 
 /** More would push the page's own answer off the screen. */
 const MAX_OPEN_ALERTS = 3
@@ -49,18 +49,7 @@ function AlertCard({ alert }: { readonly alert: ApiAlert }) {
   return (
     <div class={`card explaining-alert ${level}`}>
       <StatusIcon level={level} />
-      <div>
-        <PageLink to={`/alerts/${alert.id}`} class="alert-summary">
-          Alert {alert.id}: {alert.summary}
-        </PageLink>
-        {alert.cause && (
-          <p>
-            <span class="muted">Probable cause:</span> <strong>{alert.cause.hostname}</strong>{' '}
-            {alert.cause.text}
-          </p>
-        )}
-        <AlertFacts alert={alert} />
-      </div>
+      <AlertDescription alert={alert} />
     </div>
   )
 }

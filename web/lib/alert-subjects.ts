@@ -154,7 +154,7 @@ function isLost(loss: ApiLoss, { from, to, verdict, protocol, isSized }: PathSub
   if (verdict === 'delivered' && !loss.measured && !loss.partial) return false
   if (verdict === 'dropped' && loss.partial && !isSized) return false
   const isLostFrom = (source: PathEnd, destination: PathEnd) =>
-    isAmong(loss.from, source) && isDestination(loss, destination)
+    isAmong(loss.from, source) && (loss.prefix === destination.address || isDestination(loss, destination))
   return isLostFrom(from, to) || isLostFrom(to, from)
 }
 

@@ -133,6 +133,11 @@ test('a lost default route explains no path to a node, or to a subnet of the net
   expect(ends.map((to) => explains(alert, { ...path, to }))).toEqual([true, false, false])
 })
 
+test('a lost address explains the path to the node that has it', () => {
+  const alert = createLossAlert([{ from: ['a'], to: [], prefix: '10.0.0.2' }])
+  expect(explainsDrop(alert, 'a', 'b', { to: { hostnames: ['b'], address: '10.0.0.2' } })).toBe(true)
+})
+
 test('the loss of some probes explains a delivered path, and not a dropped one', () => {
   const loss = { from: ['a'], to: ['b'], prefix: null, protocol: null, measured: true, partial: true }
   const alert = createAlert({ losses: [loss] })

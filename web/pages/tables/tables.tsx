@@ -25,6 +25,13 @@ export function NetworkTablesPage() {
   const queries = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
   const name = path.split('/')[2] || DEFAULT_QUERY
   const query = queries.find((candidate) => candidate.name === name)
+  // The navigation lists the flows as a page, and their paths need its whole width.
+  if (query?.name === 'flows')
+    return (
+      <div class="network single-query">
+        <QueryView query={query} />
+      </div>
+    )
   const groups = groupBySubject(queries.map((candidate) => candidate.name))
   return (
     <div class="network">
