@@ -1,5 +1,5 @@
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
-import { LIMIT_DEFINITIONS } from '../../../src/settings/limits/definitions.ts'
+import { LIMIT_DEFINITIONS } from '../../../src/settings/limits/schema.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 

@@ -1,11 +1,11 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { toLimitCliName } from './definitions.ts'
+import { queryableTableTitles } from '../../tables/index.ts'
 import { setLimitRoute, showLimitsRoute } from './routes.ts'
-import { historyTableNames, LIMITS_HELP_TEXT, limitNames, MAX_LIMIT_VALUE } from './schema.ts'
+import { LIMITS_HELP_TEXT, limitNames, MAX_LIMIT_VALUE, toLimitCliName } from './schema.ts'
 
 const LIMIT_CHOICES = limitNames.map(toLimitCliName).join('|')
 const LIMIT_RANGE = `1-${MAX_LIMIT_VALUE}`
-const TABLE_CHOICES = historyTableNames.join('|')
+const TABLE_CHOICES = queryableTableTitles.join('|')
 
 export const limitCommands: AdminCommandSpecs = {
   [`config ts set limit (${LIMIT_CHOICES}) (<${LIMIT_RANGE}>|default) [${TABLE_CHOICES}]`]: {
@@ -17,7 +17,7 @@ export const limitCommands: AdminCommandSpecs = {
     body: (args) => ({
       name: limitNames.find((name) => args[toLimitCliName(name)]),
       amount: args[LIMIT_RANGE] && Number(args[LIMIT_RANGE]),
-      table: historyTableNames.find((name) => args[name]),
+      table: queryableTableTitles.find((name) => args[name]),
     }),
   },
   [`config ts add retention (all|${TABLE_CHOICES}) <retention>`]: {
@@ -27,7 +27,7 @@ export const limitCommands: AdminCommandSpecs = {
     body: (args) => ({
       name: String(args.retention).endsWith('d') ? 'past-days' : 'past-gigabytes',
       amount: Number.parseInt(String(args.retention), 10),
-      table: historyTableNames.find((name) => args[name]),
+      table: queryableTableTitles.find((name) => args[name]),
     }),
   },
   'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', route: showLimitsRoute },

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
-import { toLimitCliName } from './definitions.ts'
-import { formatLimitScope, formatLimitUnit, type LimitName, limitNames } from './schema.ts'
+import { formatLimitScope, formatLimitUnit, type LimitName, limitNames, toLimitCliName } from './schema.ts'
 
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
 

@@ -1,23 +1,24 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import { queryableTableTitles } from '../../tables/index.ts'
 import type { FunctionCall } from '../framework/configuration-edit.ts'
 import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
-import { LIMIT_DEFINITIONS, toLimitCliName } from './definitions.ts'
 import {
-  historyTableNames,
+  LIMIT_DEFINITIONS,
   type LimitEdit,
   type LimitName,
   limitNames,
   MAX_LIMIT_VALUE,
   PER_TABLE_LIMITS,
+  toLimitCliName,
   toLimitHashField,
 } from './schema.ts'
 
 const LIMITS: readonly LimitEdit[] = [
   // An API token may apply a file, and must not shorten the record of what it did.
   ...limitNames.filter((name) => name !== 'audit-days').map((name) => ({ name })),
-  ...PER_TABLE_LIMITS.flatMap((name) => historyTableNames.map((table) => ({ name, table }))),
+  ...PER_TABLE_LIMITS.flatMap((name) => queryableTableTitles.map((table) => ({ name, table }))),
 ]
 const toLimitKey = (limit: LimitEdit): string => toLimitCliName(toLimitHashField(limit))
 const AMOUNT_RULE = `a limit must be a whole number from 1 to ${MAX_LIMIT_VALUE}`
@@ -98,7 +99,7 @@ export function parseLimitEdit(request: { name?: unknown; amount?: unknown; tabl
 
 /** Throws ApiError if the limit cannot be set per table, or the table does not exist. */
 function requireLimitTable(limit: LimitName, requested: unknown): string {
-  const table = historyTableNames.find((item) => item === requested)
+  const table = queryableTableTitles.find((item) => item === requested)
   if (table === undefined || !PER_TABLE_LIMITS.some((item) => item === limit))
     throw new ApiError(apiErrors.create('no-limit-of-table', { known: [...PER_TABLE_LIMITS] }))
   return table

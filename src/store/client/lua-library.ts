@@ -8,7 +8,7 @@ import {
   type RestoreItem,
 } from '../../settings/framework/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
-import { LIMIT_DEFINITIONS } from '../../settings/limits/definitions.ts'
+import { LIMIT_DEFINITIONS } from '../../settings/limits/schema.ts'
 import { MAX_DOCUMENT_BYTES } from '../../stats/definitions/samples.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'

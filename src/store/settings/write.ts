@@ -12,8 +12,7 @@ import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework
 import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../../settings/framework/setting-writes.ts'
-import { LIMIT_DEFINITIONS } from '../../settings/limits/definitions.ts'
-import { toLimitHashField } from '../../settings/limits/schema.ts'
+import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'
 

@@ -10,15 +10,16 @@ import {
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
-import { LIMIT_DEFINITIONS, toLimitCliName } from '../definitions.ts'
 import { setLimitRoute, showLimitsRoute } from '../routes.ts'
 import {
   formatLimitUnit,
+  LIMIT_DEFINITIONS,
   type LimitEdit,
   type LimitOverrides,
   limitNames,
   parseTableLimits,
   resolveLimits,
+  toLimitCliName,
 } from '../schema.ts'
 import { parseLimitEdit, setLimit } from '../section.ts'
 
