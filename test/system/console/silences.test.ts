@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { sensorsTable } from '../../../src/tables/host/sensors.ts'
+import { addressTable } from '../../../src/tables/l3/address.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { TestConsoles } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -48,7 +49,10 @@ it('approves a new node from the list, silences it in one click, and undoes that
   const master = await consoles.cluster.master()
   const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out
   await netq('set enrollment approve')
-  consoles.startAgent('edge07', sensorsTable, [])
+  consoles.startAgent('edge07', addressTable, [
+    { address: '10.0.0.17/32', interface: 'lo', vrf: 'default' },
+    { address: '10.1.0.1/24', interface: 'vlan10', vrf: 'default' },
+  ])
   const { page, errors } = await consoles.openLoggedIn(master)
   await page.getByRole('link', { name: '1 node waits for approval' }).click()
   await page.getByRole('row', { name: 'edge07' }).getByRole('button', { name: 'Approve' }).click()
@@ -57,6 +61,8 @@ it('approves a new node from the list, silences it in one click, and undoes that
   await form.getByText(`accept agent edge07 fingerprint ${fingerprint}`).waitFor()
   await form.getByRole('button', { name: 'Approve edge07' }).click()
   await page.getByRole('link', { name: 'edge07' }).click()
+  await page.getByText('10.0.0.17').waitFor()
+  expect(await netq('show nodes')).toMatch(/^edge07 +Fresh +10.0.0.17 +-/m)
 
   const listSilences = async () => JSON.parse(await netq('edge07 show silences json')).silences
   await page.getByRole('button', { name: 'Silence for 1 hour' }).click()

@@ -150,7 +150,7 @@ function Hints({ rows }: Pick<NodeListProps, 'rows'>) {
       {Array.from(
         Map.groupBy(hints, ({ problem }) => problem.code),
         ([code, group]) => (
-          <p key={code} class="muted nodes-hint">
+          <p key={code} class="nodes-hint">
             {group[0]!.problem.title} on{' '}
             {group.length > MAX_NAMED_NODES
               ? pluralize(group.length, 'node')
