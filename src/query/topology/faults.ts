@@ -35,9 +35,17 @@ function findCulprit({ cause, hostname, headline, clearedAt, conditions: [lead] 
 }
 
 /** Gives each of the first victims a path before any gets its second. */
-function selectLostPaths({ losses = [], affected = [] }: Alert): [string, string][] {
-  const listPeers = (victim: string) =>
-    losses.flatMap(({ from, to }) => (to?.includes(victim) ? from : from?.includes(victim) ? to : null) ?? [])
+function selectLostPaths({ losses = [], affected = [], conditions }: Alert): [string, string][] {
+  const sources = conditions.flatMap(({ examplePath, clearedAt }) =>
+    examplePath && clearedAt === undefined && !affected.includes(examplePath.from) ? examplePath.from : [],
+  )
+  const listPeers = (victim: string) => {
+    const ends = losses.map(({ from, to }) =>
+      to?.includes(victim) ? from : from?.includes(victim) ? to : undefined,
+    )
+    // A long end is not listed. It has the sources of the examples, if no loss is about others.
+    return ends.flatMap((end) => end ?? (ends.includes(undefined) ? [] : sources))
+  }
   const victims = affected.slice(0, MAX_LOST_PATHS)
   const peers = victims.map((victim) => [...new Set(listPeers(victim))].filter((name) => name !== victim))
   const paths = new Map<string, [string, string]>()

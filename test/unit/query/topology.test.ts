@@ -8,7 +8,9 @@ import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import type { FullTopology, SummarizedTopology } from '../../../src/query/definitions/topology.ts'
 import { MAX_AGENTS_OF_SMALL_NETWORK } from '../../../src/query/topology/cache.ts'
+import { toFault } from '../../../src/query/topology/faults.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
+import { createPipeline } from '../../support/notifier/change-pages.ts'
 import {
   agent,
   FakeReader,
@@ -22,6 +24,7 @@ import {
 import { buildInterfaceSample, createFakeSamples } from '../../support/query/fake-samples.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus, createCondition } from '../../support/query/sample-alerts.ts'
+import { leafSpine } from './trace/helpers.ts'
 
 type Result = FullTopology & SummarizedTopology & { readonly notes?: readonly { code: string }[] }
 
@@ -311,6 +314,23 @@ describe('faults', () => {
         ],
       },
     ])
+  })
+
+  it('take the source of an example if a victim has lost too many nodes to list', () => {
+    const examplePath = { from: 'server99', to: '10.1.0.3', vrf: 'default' }
+    const conditions = [createCondition(NOW, { ...PATH, examplePath })]
+    const losses = [{ from: null, to: ['server03'] }]
+    expect(toFault({ ...outage, conditions, losses }).lostPaths).toEqual([['server99', 'server03']])
+  })
+
+  it('are drawn from what the alert engine stores', async () => {
+    const pipeline = createPipeline(await leafSpine().learn())
+    await pipeline.run(5)
+    const isWithdrawn = ({ hostname, row }: StoredRow) =>
+      row.prefix === '10.1.2.0/24' && hostname !== 'leaf02'
+    await pipeline.report(leafSpine().drop('route', isWithdrawn)).run(40)
+    const lostPaths = ['leaf01', 'server01', 'spine01', 'spine02'].map((source) => [source, 'server02'])
+    expect(pipeline.alerts.map(toFault)).toMatchObject([{ culprit: null, victims: ['server02'], lostPaths }])
   })
 
   it.each([
