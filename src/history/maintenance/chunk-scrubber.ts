@@ -22,7 +22,11 @@ export class ChunkScrubber {
   /** @returns the milliseconds until the next step */
   step(db: HistoryDb): number {
     const chunks = db.readChunksAfterId(this.lastChunkId, BYTES_PER_STEP)
-    for (const { id, bytes } of chunks) if (!isChunkIntact(bytes)) removeCorruptChunk(db, id, this.log)
+    for (const { id, host, table, bytes } of chunks) {
+      if (!isChunkIntact(bytes)) removeCorruptChunk(db, id, this.log)
+      // Pruning and earlier releases leave it unknown.
+      db.recordTableEnd(host, table)
+    }
     this.lastChunkId = chunks.at(-1)?.id ?? 0
     return chunks.length > 0 ? STEP_INTERVAL_MS : SCRUB_INTERVAL_MS
   }

@@ -104,11 +104,11 @@ export function forEachDifference(
 }
 
 /**
- * Returns each table that has any rows, with its uncompacted changes. A host uses few of the known tables,
- * and looking up the others would dominate the cost.
+ * Returns each table that may have changed in the range, with its uncompacted changes. Those are few, and
+ * looking up the others would dominate the cost.
  */
 function readTails(db: HistoryDb, hostname: string, tables: readonly string[], { from, to }: HistoryRange) {
-  const compacted = new Set(db.listTables(hostname))
+  const compacted = new Set(db.tableEnds.listChangedAfter(hostname, from))
   // Earlier entries matter only for the state before a change in the range, and may hold a whole first sync.
   const isNeeded =
     db.hasEntryBetween(hostname, from, to) ||

@@ -149,6 +149,16 @@ export class ChunkDecoder {
     return base
   }
 
+  /** Returns the time of the latest change in ms since the epoch, or 0 if there is none. */
+  findLastChangeTime(): number {
+    let latest = 0
+    for (let i = 0, at = 0; i < this.lineIndexes.length; i++) {
+      at += this.times[2 * i]!
+      if (i >= this.rowCount) latest = Math.max(latest, at)
+    }
+    return latest
+  }
+
   /** A query over all hosts decodes millions of changes. Equal lines share strings, for fast Map lookups. */
   decodeChanges(): RowChange[] {
     const parsed = new Array<{ key: string; row: string | undefined }>(this.lineStarts.length)

@@ -1,9 +1,10 @@
 import type { ChangeLogEntry } from '../../base/protocol/batch.ts'
 import { AgentStatusHistory } from './agent-status-history.ts'
 import { installChangeJournal } from './backup-change-journal.ts'
-import { ChunkDecoder, type HistoryChunk, type RowKeyFilter } from './chunk.ts'
+import { ChunkDecoder, CorruptChunkError, type HistoryChunk, type RowKeyFilter } from './chunk.ts'
 import { type GapRange, HistoryMetadata, type HostTableSeries } from './coverage-metadata.ts'
 import { SqliteDatabase } from './sqlite.ts'
+import { TableEnds } from './table-ends.ts'
 
 /**
  * `entry` holds the newest log entries verbatim. `piece` holds everything older as chunks (chunk.ts). `agent`
@@ -44,15 +45,18 @@ export class HistoryDb {
   readonly sql: SqliteDatabase
   readonly metadata: HistoryMetadata
   readonly agents: AgentStatusHistory
+  readonly tableEnds: TableEnds
 
   /** Throws if the file cannot be opened or is not a history database. */
   constructor(path: string, readOnly = false) {
     this.sql = new SqliteDatabase(path, readOnly, SCHEMA)
     this.metadata = new HistoryMetadata(this.sql)
     this.agents = new AgentStatusHistory(this.sql)
-    if (readOnly) return
     try {
+      this.tableEnds = new TableEnds(this.sql)
+      if (readOnly) return
       installChangeJournal(this.sql)
+      this.tableEnds.install()
     } catch (error) {
       this.close()
       throw error
@@ -169,6 +173,7 @@ export class HistoryDb {
 
   addChunk({ host, table, ms, bytes }: EncodedChunk): void {
     this.sql.run('insert into piece (host, tbl, ms, bytes) values (?, ?, ?, ?)', host, table, ms, bytes)
+    this.recordTableEnd(host, table)
   }
 
   /** Replaces the contents of the chunk that covers `ms`. Its start time is unchanged. */
@@ -178,6 +183,21 @@ export class HistoryDb {
          order by ms desc, id desc limit 1)`,
       ...[bytes, host, table, ms],
     )
+    this.recordTableEnd(host, table)
+  }
+
+  /** Records when the newest chunk of a table ends, unless that is known or the chunk is corrupt. */
+  recordTableEnd(host: string, table: string): void {
+    if (this.tableEnds.has(host, table)) return
+    const query = 'select ms, bytes from piece where host = ? and tbl = ? order by ms desc, id desc limit 1'
+    const [newest] = this.sql.all(query, host, table)
+    if (!newest) return
+    try {
+      const lastChange = new ChunkDecoder(newest.bytes as Uint8Array).findLastChangeTime()
+      this.tableEnds.set(host, table, Math.max(Number(newest.ms), lastChange))
+    } catch (error) {
+      if (!(error instanceof CorruptChunkError)) throw error
+    }
   }
 
   /** Deletes the chunks of a table that start in the range. */
