@@ -71,7 +71,12 @@ export async function readChanges(
     return change && filter(change, file)
   }
   const scan = await scanHistory(tables, params, sources, now, select, options)
-  const agents = await scan.range.store.agents(createHostFilter(params))
+  const matchesHost = createHostFilter(params)
+  const changedHosts = new Set(scan.items.map(({ hostname }) => hostname))
+  // Reading the agents of 1,000 nodes takes as long as scanning a quiet hour.
+  const isNeeded = (hostname: string) =>
+    matchesHost(hostname) && (tables.length === 1 || changedHosts.has(hostname))
+  const agents = await scan.range.store.agents(isNeeded)
   const notProvided = tables.length === 1 ? buildNotProvidedWarnings(agents, tables) : []
   const warnings = [...scan.warnings, ...notProvided, ...missing.warnings]
   return { ...scan, warnings, polledHosts: listPolledHosts(agents) }

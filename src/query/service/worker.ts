@@ -48,6 +48,8 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
   const executor = new QueryExecutor(location, {
     select: async (_, indexRequest) => (await channel.call({ indexRequest })).selection,
   })
+  // A thread that is started ahead of its first task also connects ahead. The task reports any failure.
+  executor.read(async () => {}).catch(() => {})
   const handleTask = async (task: WorkerTask): Promise<WorkerReply> => {
     try {
       if ('scrape' in task)

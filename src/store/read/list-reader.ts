@@ -1,7 +1,7 @@
 import { createConnection, type Socket } from 'node:net'
 import type { Redis } from 'ioredis'
 
-/** The reply to HKEYS, HVALS or HMGET. */
+/** The reply to HKEYS, HVALS, HMGET or HGETALL. */
 export type StringList = (string | null)[]
 
 interface PendingCall {

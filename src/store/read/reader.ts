@@ -38,7 +38,7 @@ import { createRowParsers } from './row-cache.ts'
 import { toRowPages } from './row-pages.ts'
 import { correctFutureContacts } from './store-clock.ts'
 import { parseUntrustedObject } from './stored-row.ts'
-import { measureTables, readTables, runPipelined, scanTables, type TableLocation } from './table-scan.ts'
+import { measureTables, readHashes, readTables, scanTables, type TableLocation } from './table-scan.ts'
 
 /** Assumed for agents that do not report their heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
@@ -69,8 +69,9 @@ export class LocalStoreReader implements StoreReader {
     ])
     const assignment = assignLabelsCached(storedLabels, all)
     const hosts = all.filter(matches).sort()
-    const records = await runPipelined<string, Record<string, string>>(redis, hosts, (pipeline, host) =>
-      pipeline.hgetall(keys.agent(host)),
+    const records = await readHashes(
+      handle,
+      hosts.map((host) => keys.agent(host)),
     )
     await correctFutureContacts(handle, records)
     return hosts.map((host, i) => {

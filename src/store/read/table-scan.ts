@@ -183,6 +183,28 @@ export async function* fetchRows(
   }
 }
 
+/** Reads small hashes whole. Many of them, such as the agents of a large network, use a ListReader. */
+export async function readHashes(
+  handle: StoreHandle,
+  keys: readonly string[],
+): Promise<Record<string, string>[]> {
+  const lists = keys.length > MAX_PIPELINE_COMMANDS ? ListReader.open(handle.redis) : undefined
+  const hashes: Record<string, string>[] = []
+  try {
+    for (let i = 0; i < keys.length; i += MAX_PIPELINE_COMMANDS) {
+      const commands = keys.slice(i, i + MAX_PIPELINE_COMMANDS).map((key) => ['HGETALL', key])
+      for (const reply of (await readLists({ ...handle, lists }, commands)) as string[][]) {
+        const hash: Record<string, string> = {}
+        for (let n = 0; n < reply.length; n += 2) hash[reply[n]!] = reply[n + 1]!
+        hashes.push(hash)
+      }
+    }
+    return hashes
+  } finally {
+    lists?.close()
+  }
+}
+
 const toKey = ({ keys }: StoreHandle, { table, hostname }: TableLocation) => keys.state(table, hostname)
 
 function readLists({ redis, lists }: ScanHandle, commands: readonly string[][]): Promise<StringList[]> {
