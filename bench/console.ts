@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { installFakePam, PASSWORD } from '../lab/cluster/fake-pam.ts'
@@ -25,8 +26,11 @@ const FRAME = '50,000 rows, scroll frame time'
 const DRAWN = '280 nodes, time to render'
 const OVERVIEW = 'overview of 1,000 nodes, time to complete'
 const COLD_OVERVIEW = `${OVERVIEW}, first after a start of netqd`
+const FIRST_OVERVIEW = `${OVERVIEW}, first on an idle server`
+/** By then netqd has finished its start, and has saved its compiled code. */
+const SETTLE_MS = 16_000
 const OVERVIEW_BYTES = 'overview of 1,000 nodes, first view'
-const COLD_TRIALS = 3
+const COLD_TRIALS = 5
 const STARTUP_TIMEOUT_MS = 120_000
 const CORRECT = 'master killed, until a console is correct'
 /** Frames per scroll and pixels per frame; faster than reading speed. */
@@ -126,12 +130,15 @@ async function measureOverview(
       for (const problem of problems) report.fail(problem)
       await page.goto('/icon.svg')
     }
-    for (let n = 0; n < COLD_TRIALS; n++) {
+    for (const name of [FIRST_OVERVIEW, COLD_OVERVIEW].flatMap((one) =>
+      Array<string>(COLD_TRIALS).fill(one),
+    )) {
       await page.goto('/icon.svg')
       await server.services.kill('netqd')
       await server.services.start('netqd')
       await until('netqd responds', async () => Boolean(await query('notifications')))
-      await view(COLD_OVERVIEW)
+      if (name === FIRST_OVERVIEW) await delay(SETTLE_MS)
+      await view(name)
     }
     for (let n = 0; n < trials; n++) await view(OVERVIEW)
     await page.close()
@@ -139,7 +146,7 @@ async function measureOverview(
     stopReports()
   }
   report.note(`the overview had ${ALERT_COUNT} firing alerts`)
-  for (const name of [OVERVIEW, COLD_OVERVIEW])
+  for (const name of [OVERVIEW, FIRST_OVERVIEW, COLD_OVERVIEW])
     report.target(`${name}, median`, report.quantile(name, 0.5), 1500, 'ms')
   report.target(`${OVERVIEW_BYTES}, max`, report.quantile(OVERVIEW_BYTES, 1), 150, 'KB')
 }

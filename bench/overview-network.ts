@@ -28,7 +28,12 @@ export async function seedOverviewNetwork(server: LabServer): Promise<() => void
   const pipeline = redis.pipeline()
   // Equal times would compress far better than those of real agents.
   for (const host of await redis.smembers(keys.hosts)) {
-    const info = { version: '0.2.0', systemStart: pickTime(300 * DAY_MS), agentStart: pickTime(30 * DAY_MS) }
+    const info = {
+      version: '0.2.0',
+      ntpSync: true,
+      systemStart: pickTime(300 * DAY_MS),
+      agentStart: pickTime(30 * DAY_MS),
+    }
     const times = { seen: pickTime(15_000), initialized: pickTime(DAY_MS), skew: pickTime(20) % 20 }
     pipeline.hset(keys.agent(host), { ...times, info: JSON.stringify(info) })
   }
