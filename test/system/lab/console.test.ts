@@ -30,6 +30,7 @@ const PAGES = {
   overview: ['/', 'Busiest links'],
   alerts: ['/alerts', 'Alerts'],
   outages: ['/outages?span=15m', 'Unknown'],
+  nodes: ['/nodes', 'spine02'],
   topology: ['/topology', 'spine02'],
   node: ['/node?hostname=leaf01&range=15m', 'CPU'],
   impact: ['/impact?hostname=leaf01', 'no cabling is left'],
@@ -41,12 +42,18 @@ const PAGES = {
   compare: ['/compare', 'Compare'],
   trace: ['/trace?from=server01&to=172.16.10.103', 'VNI 10'],
   cluster: ['/cluster', 'replica'],
+  flows: ['/network/flows', 'Flows'],
+  changes: ['/changes', 'Planned changes'],
+  settings: ['/settings', 'Get notified'],
   terminal: ['/terminal', 'netq'],
 } as const
 const DESKTOP = { width: 1440, height: 900 }
 const PHONE = { width: 390, height: 844 }
 /** The phone screenshots that the documentation links to. */
 const PHONE_SCREENSHOTS = ['overview', 'topology', 'trace']
+/** The pages of which the documentation has no screenshot. */
+const UNPICTURED = ['impact', 'outage', 'flows', 'changes']
+const MAX_CLICKS = 3
 
 const blocker = findFabricBlocker() ?? (hasBrowser ? undefined : 'needs chromium')
 if (blocker !== undefined) it('the console of the fabric demo', () => skip(blocker))
@@ -100,7 +107,11 @@ function defineTests() {
       expect(await findA11yViolations(page), `${name} at ${viewport.width} px`).toEqual([])
       const overflow = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
       expect(await page.evaluate(overflow), `overflow of ${name} at ${viewport.width} px`).toBe(0)
-      if (SCREENSHOT_DIR && isBroken && (!isPhone || PHONE_SCREENSHOTS.includes(name)))
+      if (
+        SCREENSHOT_DIR &&
+        isBroken &&
+        (isPhone ? PHONE_SCREENSHOTS.includes(name) : !UNPICTURED.includes(name))
+      )
         await page.screenshot({
           path: join(SCREENSHOT_DIR, `${name}${isPhone ? '-phone' : ''}.png`),
           fullPage: !isPhone,
@@ -159,5 +170,82 @@ function defineTests() {
     expect((await demo.type('bin/netq show alerts')).out).toContain(' acknowledged ')
     expect(await getStatus().textContent()).toContain('The network has faults')
     expect(errors).toEqual([])
+  })
+
+  /** Does a task from the overview, and counts the clicks that the page gets. Typing is free. */
+  async function expectFewClicks(task: () => Promise<void>) {
+    await page.goto('/')
+    await page.evaluate("clicks = 0; addEventListener('mousedown', () => clicks++, true)")
+    await task()
+    expect(await page.evaluate('clicks')).toBeLessThanOrEqual(MAX_CLICKS)
+    expect(errors).toEqual([])
+  }
+  const clickLink = (name: string) => page.getByRole('link', { name, exact: true }).click()
+  const clickButton = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  const readJson = async (words: string) => JSON.parse((await demo.type(`bin/netq ${words} json`)).out)
+
+  describe('three clicks from the overview', () => {
+    it('tell why A cannot reach B', async (test) => {
+      await waitUntilHealthy()
+      await runFault('begin', 'vlan leaf01 swp1')
+      test.onTestFinished(() => runFault('heal', 'vlan leaf01 swp1'))
+      await expectFewClicks(async () => {
+        await clickLink('Can A reach B?')
+        await page.getByLabel('Source', { exact: true }).fill('server03')
+        await page.getByLabel('Destination').fill('172.16.10.101')
+        await clickButton('Trace')
+        const alerts = page.getByRole('region', { name: 'Related alerts' })
+        await expect
+          .poll(() => alerts.textContent(), { timeout: DEADLINE_MS })
+          .toMatch(/cause.*leaf01.*swp1.*br20/s)
+      })
+    })
+
+    it('tell what changed on a switch', () =>
+      expectFewClicks(async () => {
+        await clickLink('What is there?')
+        await page.getByRole('table').getByRole('link', { name: 'leaf01', exact: true }).click()
+        await page
+          .getByRole('region', { name: 'Changes in the last 24 hours' })
+          .getByText('br20')
+          .first()
+          .waitFor()
+      }))
+
+    it('silence a switch for an hour', () =>
+      expectFewClicks(async () => {
+        await clickLink('What is there?')
+        await page.getByRole('table').getByRole('link', { name: 'leaf02', exact: true }).click()
+        await clickButton('Silence for 1 hour')
+        await page.getByText('Silenced leaf02 until').waitFor()
+        const [{ until }] = (await readJson('leaf02 show silences')).silences
+        expect((1000 * until - Date.now()) / 3_600_000).toBeCloseTo(1, 1)
+      }))
+
+    it('add a Slack channel', () =>
+      expectFewClicks(async () => {
+        await clickLink('How is it set up?')
+        await clickButton('Add a Slack channel')
+        await page.getByRole('dialog').getByLabel('URL').fill('http://127.0.0.1:9/')
+        await clickButton('Save')
+        await page.getByText('Slack, for INFO and above.').waitFor()
+        expect((await readJson('export')).channels).toMatchObject({ slack: { type: 'slack' } })
+      }))
+
+    it('approve a new node', async () => {
+      await demo.type('bin/netq set enrollment approve')
+      const config = "printf '  hostname: server09\\n' | cat /etc/netq/netq.yml - >/var/new/etc/netq/netq.yml"
+      const agent = `NETQ_ROOT=/var/new setsid -f ${process.execPath} ${demo.cwd}/dist/netq-agent.js >/dev/null 2>&1`
+      const script = `mkdir -p /var/new/etc/netq && ${config} && ${agent}`
+      expect(await demo.type(`.demo/fabric/on server04 sh -c "${script}"`)).toMatchObject({ status: 0 })
+      await expectFewClicks(async () => {
+        await clickLink('1 node waits for approval')
+        await clickButton('Approve')
+        await clickButton('Approve server09')
+        await expect
+          .poll(() => readJson('server09 show agents'))
+          .toMatchObject({ agents: [{ status: 'Fresh' }] })
+      })
+    })
   })
 }
