@@ -21,9 +21,9 @@ interface OutputChunk {
   readonly text: string
 }
 
-/** Longer output is truncated; the Network page handles large results. */
+/** Longer output is truncated; the Tables page handles large results. */
 const MAX_OUTPUT_CHARS = 500_000
-const TRUNCATION_NOTICE = '... output truncated. Use the Network page to view and search the full result.\n'
+const TRUNCATION_NOTICE = '... output truncated. Use the Tables page to view and search the full result.\n'
 
 /** Survives navigation but is never persisted, because command lines may contain secrets. */
 const scrollback: { entries: readonly Entry[]; lines: string[] } = { entries: [], lines: [] }

@@ -1,6 +1,6 @@
 import { humanizeField } from './labels.ts'
 
-/** The queries of the Network page, in the order of its list. A test requires an entry for each one. */
+/** The queries of the Tables page, in the order of its list. A test requires an entry for each one. */
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Nodes: [
     'agents',

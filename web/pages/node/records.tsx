@@ -99,7 +99,7 @@ function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionPro
   )
   const { data, error } = poll
   const table = useMemo(() => {
-    // The Network page has the fields that the CLI's table omits.
+    // The Tables page has the fields that the CLI's table omits.
     const visibleFields = Object.entries(fields).filter(
       ([field, { position }]) => !HIDDEN_FIELDS.includes(field) && (isHistorical || position !== undefined),
     )
