@@ -9,6 +9,11 @@ export interface LabWatcherOptions {
   readonly port: number
   /** Holds the spool and the identity of each node's agent. The caller removes it. */
   readonly directory: string
+  /**
+   * The path of the network namespace that holds the lab's bridges, if it is not this process's. `netq watch
+   * lab` moves its main thread into a private one with the server, before it creates the watcher.
+   */
+  readonly hostNetwork?: string
   readonly log: Logger
 }
 
