@@ -135,6 +135,16 @@ it('adds and tests a channel, keeps its secrets, and wants them again for a new 
   expect(await (await page.request.get('/console/configuration')).text()).not.toContain(SECRET)
 })
 
+it('loads the settings again by itself after a failure', async () => {
+  const { page } = await openSettings()
+  for (const path of ['**/console/configuration', '**/console/configuration/schema'])
+    await page.route(path, (route) => route.abort())
+  await page.reload()
+  await page.getByText('The settings could not be loaded.').waitFor()
+  await page.unrouteAll()
+  await page.getByText(/steps are done/).waitFor()
+})
+
 it('gives a reader neither the settings nor a way to change them', async () => {
   const { page } = await openSettings('nobody')
   await page.getByText('Only administrators').waitFor()

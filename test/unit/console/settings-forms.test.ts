@@ -13,6 +13,7 @@ import {
   listFields,
   listSchemaFields,
   listTypes,
+  splitChoices,
 } from '../../../web/pages/settings/form-model.ts'
 import { findGroup, listRows, listSections } from '../../../web/pages/settings/section-model.ts'
 import { assessSetup } from '../../../web/pages/settings/setup-progress.ts'
@@ -74,11 +75,30 @@ describe('a form', () => {
     expect(listKeys('channels', {}, { type: 'slack', url: 'https://relay' })).toContain('url')
   })
 
+  it('saves every object as it is stored, if no field is touched', () => {
+    const configuration = parse(SAMPLE_CONFIGURATION)
+    for (const section of listSections(schema, configuration))
+      for (const [name, stored] of section.objects) {
+        const object = { section, name, stored, draft: {} }
+        expect(buildValue(listFields(object, configuration), object), name).toEqual(stored)
+      }
+  })
+
   it('drops the fields that another value rules out', () => {
     const stored = { every: '5m', trace: { from: 'a', to: 'b' } }
     const object = { section: findSection('validations'), name: 'x', stored, draft: { check: 'bgp' } }
     expect(buildValue(listFields(object, {}), object)).toEqual({ check: 'bgp', every: '5m' })
     expect(listKeys('thresholds', { event: 'TCA_DISK_READ_ONLY' })).not.toContain('threshold')
+  })
+
+  it('keeps the regular expression of a filter whole when a choice is added to it', () => {
+    const texts = ['Fan|PSU', '(Fan|PSU|Link).*|Temp', 'Temp|B.*', 'a\\|b|Fan']
+    expect(texts.map((text) => splitChoices(text, { label: '', separator: '|' }))).toEqual([
+      ['Fan', 'PSU'],
+      ['(Fan|PSU|Link).*', 'Temp'],
+      ['Temp', 'B.*'],
+      ['a\\|b', 'Fan'],
+    ])
   })
 
   it('offers the stored channels as the outputs of a filter', () => {

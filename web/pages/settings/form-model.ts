@@ -126,11 +126,15 @@ export const readField = (value: unknown, key: string): unknown =>
 
 const splitWords = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean)
 
-/** Splits the text of a field with several choices. A regular expression stays whole. */
+/** Splits the text of a field with several choices. A regular expression among them stays whole. */
 export function splitChoices(text: string, { separator }: FieldForm): string[] {
   if (separator === undefined) return splitWords(text)
   const items = text.split(separator)
-  return (items.every((item) => /^\w*$/.test(item)) ? items : [text]).filter(Boolean)
+  const isPattern = (item: string, i: number) => /\W/.test(item) || items[i - 1]?.endsWith('\\')
+  const first = items.findIndex(isPattern)
+  const end = items.findLastIndex(isPattern) + 1
+  if (first >= 0) items.splice(first, end - first, items.slice(first, end).join(separator))
+  return items.filter(Boolean)
 }
 
 function parseText(text: string, schema: FormSchema): unknown {

@@ -6,7 +6,7 @@ import { SETTING_GROUPS, type SettingGroup } from '../../../src/settings/framewo
 import { SECTION_FORMS } from '../../../src/settings/framework/section-forms.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
-import { useFetch, useSession } from '../../lib/api.ts'
+import { type FetchState, useLiveFetch, useSession } from '../../lib/api.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { Dialog } from './dialog.tsx'
 import { type ObjectEdit, ObjectForm } from './object-form.tsx'
@@ -70,11 +70,21 @@ function GroupList({ current }: { readonly current: SettingGroup | undefined }) 
   )
 }
 
+/** Repeats a request only while it fails, as it does during a failover. */
+const useRetriedFetch = <T,>(path: string | undefined, refreshKey: number): FetchState<T> =>
+  useLiveFetch<T>(path, { refreshKey, isLive: (data) => data === undefined })
+
 let loadedSchema: FormSchema | undefined
 
 /** Fetches the schema once, because the server starts a thread to build it. */
-function useSchema(): { readonly data: FormSchema | undefined; readonly error: Error | undefined } {
-  const { data, error } = useFetch<FormSchema>(loadedSchema ? undefined : consoleSchemaRoute.path)
+function useSchema(revision: number): {
+  readonly data: FormSchema | undefined
+  readonly error: Error | undefined
+} {
+  const { data, error } = useRetriedFetch<FormSchema>(
+    loadedSchema ? undefined : consoleSchemaRoute.path,
+    revision,
+  )
   loadedSchema ??= data
   return { data: loadedSchema, error }
 }
@@ -91,15 +101,24 @@ function GroupContent({ group, target }: GroupContentProps) {
   const [edit, setEdit] = useState<ObjectEdit>()
   const [action, setAction] = useState<AdminAction>()
   const [outcome, setOutcome] = useState<Outcome>()
-  const schema = useSchema()
-  const configuration = useFetch<Configuration>(consoleConfigurationRoute.path, revision)
+  const schema = useSchema(revision)
+  const configuration = useRetriedFetch<Configuration>(consoleConfigurationRoute.path, revision)
   useEffect(() => setOutcome((old) => (old && findGroup(old.key) === group ? old : undefined)), [group])
   const error = schema.error ?? configuration.error
-  if (error) return <WarningBanner messages={[error.message]} level="bad" />
+  const reload = () => setRevision((last) => last + 1)
+  if (error)
+    return (
+      <div>
+        {outcome && <p role="status">{outcome.text}</p>}
+        <WarningBanner messages={[`The settings could not be loaded. ${error.message}`]} level="bad" />
+        <button type="button" onClick={reload}>
+          Try again
+        </button>
+      </div>
+    )
   if (!schema.data || !configuration.data) return <LoadingIndicator />
   const sections = listSections(schema.data, configuration.data)
   const findSection = (key: string) => sections.find(({ form }) => form.key === key)!
-  const reload = () => setRevision((last) => last + 1)
   const startEdit = (next: ObjectEdit) => {
     setOutcome(undefined)
     setEdit(next)
