@@ -8,6 +8,8 @@ import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition
 /** One host that is cut off has lost every other node, and each open console polls all alerts. */
 const MAX_NAMES_IN_LONGER_END = 100
 const MAX_LOSSES = 50
+/** The shorter end of each loss is kept whole, so a few losses may still have half of the nodes each. */
+const MAX_NAMES = 2000
 
 type End = LostTraffic['from']
 
@@ -15,7 +17,8 @@ export function listLostTraffic(members: readonly TrackedCondition[]): Pick<Stor
   const open = members.filter(isOpen)
   const all = open.flatMap(toLostTraffic)
   const merged = mergeEnds(mergeEnds(all, 'to'), 'from')
-  const losses = merged.length > MAX_LOSSES ? generalize(merged) : merged
+  const nameCount = merged.reduce((sum, { from, to }) => sum + (from?.length ?? 0) + (to?.length ?? 0), 0)
+  const losses = merged.length > MAX_LOSSES || nameCount > MAX_NAMES ? generalize(merged) : merged
   const flows = limitFlowNames(open.flatMap(({ condition }) => getDiagnosis(condition).flows ?? []))
   return { ...(losses.length > 0 && { losses }), ...(flows.length > 0 && { flows }) }
 }
