@@ -1,6 +1,7 @@
 /** Finds the open alerts that explain a node, a port, a link, an address, a path or a flow. */
 
 import { clearHostBits, parseTypedIp } from '../../src/base/text/net/typed-address.ts'
+import { addUnlistedVictims } from '../../src/detect/definitions/alerts/alert-losses.ts'
 import {
   type ApiAlert,
   type ApiCondition,
@@ -32,9 +33,18 @@ export interface PathSubject {
   readonly stops?: readonly { readonly hostname: string; readonly interface?: string | undefined }[]
 }
 
+interface BgpSubject {
+  readonly kind: 'bgp'
+  readonly hostname: string
+  /** An address, or the interface of an unnumbered session. */
+  readonly peerName: string
+  readonly vrf: string
+}
+
 export type AlertSubject =
   | { readonly kind: 'node'; readonly hostname: string }
   | ({ readonly kind: 'port' } & PortName)
+  | BgpSubject
   | { readonly kind: 'link'; readonly ends: readonly PortName[] }
   | ({ readonly kind: 'address' } & PathEnd)
   | { readonly kind: 'flow'; readonly name: string; readonly path?: PathSubject | undefined }
@@ -52,6 +62,8 @@ function explains(alert: ApiAlert, subject: AlertSubject): boolean {
       return findNodeRole(alert, subject.hostname) !== undefined
     case 'port':
       return explainsPort(alert, subject)
+    case 'bgp':
+      return explainsSession(alert, subject)
     case 'link':
       return subject.ends.some((end) => explainsPort(alert, end))
     case 'address':
@@ -77,27 +89,25 @@ export function isCutOff(alerts: readonly ApiAlert[], subjects: readonly AlertSu
   )
 }
 
-/** Returns the node to repair: that of the probable cause, or else that of the failed object. */
-export const getCulprit = ({ cause, hostname }: ApiAlert): string => cause?.hostname ?? hostname
-
 /** A node is `involved` if one of its own objects has failed, such as its end of a link to the culprit. */
 export type NodeRole = 'culprit' | 'victim' | 'involved'
 
 /** A node at which packets for a victim are dropped has no role: it is healthy. */
 export function findNodeRole(alert: ApiAlert, hostname: string): NodeRole | undefined {
-  if (getCulprit(alert) === hostname) return 'culprit'
+  if (alert.culprit === hostname) return 'culprit'
   if (listVictims(alert).includes(hostname)) return 'victim'
   const isOwn = (condition: ApiCondition) => condition.hostname === hostname && condition.scope !== 'path'
-  return alert.hostname === hostname || listActive(alert).some(isOwn) ? 'involved' : undefined
+  const isNamed = [alert.hostname, alert.cause?.hostname].includes(hostname)
+  return isNamed || listActive(alert).some(isOwn) ? 'involved' : undefined
 }
 
 /** Lists all that an alert cuts off: nodes, and the addresses and prefixes of what has no agent. */
-export function listVictims({ affected = [], affectedCount = 0, losses = [] }: ApiAlert): readonly string[] {
-  if (affectedCount <= affected.length) return affected
-  const selectShorter = ({ from, to }: ApiLoss) =>
-    (from && to ? (from.length < to.length ? from : to) : (from ?? to)) ?? []
-  return [...new Set([...affected, ...losses.flatMap(selectShorter)])]
-}
+export const listVictims = ({
+  affected = [],
+  affectedCount = 0,
+  losses = [],
+}: ApiAlert): readonly string[] =>
+  affectedCount <= affected.length ? affected : addUnlistedVictims(affected, losses)
 
 const listActive = ({ conditions }: ApiAlert): ApiCondition[] =>
   conditions.filter((condition) => condition.clearedAt === null && isAboutNode(condition))
@@ -108,6 +118,15 @@ function explainsPort(alert: ApiAlert, { hostname, interface: port }: PortName):
     ({ scope, name, ...place }) =>
       place.hostname === hostname &&
       (scope === 'node' ? name === 'interfaces' : scope !== 'path' && isOnPort(place.interface, port)),
+  )
+}
+
+/** The condition of a numbered session has the address of the peer only in its message. */
+function explainsSession(alert: ApiAlert, { hostname, peerName, vrf }: BgpSubject): boolean {
+  const start = `${hostname} ${peerName}${vrf === 'default' ? '' : ` (VRF ${vrf})`}: BGP session`
+  return (
+    explainsPort(alert, { hostname, interface: peerName }) ||
+    listActive(alert).some(({ message }) => message.startsWith(start))
   )
 }
 

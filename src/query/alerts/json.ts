@@ -2,6 +2,7 @@ import {
   ALERT_STATES,
   type Alert,
   type AlertingStatus,
+  findCulprit,
   toAcknowledgmentJson,
 } from '../../detect/definitions/alerts/alert.ts'
 import type { LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
@@ -61,6 +62,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
     labels: labelsSchema,
     summary: stringSchema,
     fault: { ...stringSchema, description: 'what failed: the summary without those whom it affects' },
+    culprit: {
+      ...nullableStringSchema,
+      description: 'the node to repair; null if unknown, or the fault is over',
+    },
     loss: {
       ...orNull(
         createObjectSchema({
@@ -193,6 +198,7 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     labels: alert.labels ?? {},
     summary,
     fault: headline?.fault ?? summary,
+    culprit: findCulprit(alert),
     loss: headline?.loss ? { peers: [], ...headline.loss } : null,
     affected,
     affectedCount: affected.length + (alert.omittedNodes ?? 0),

@@ -1,12 +1,24 @@
 /** Tells the culprit of each open alert from its victims, and picks the lost paths that a map draws. */
 
-import type { Alert } from '../../detect/definitions/alerts/alert.ts'
+import { isInSubnet } from '../../base/text/net/ip.ts'
+import { type Alert, findCulprit } from '../../detect/definitions/alerts/alert.ts'
+import { addUnlistedVictims, type LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
 import { isSevere } from '../../detect/definitions/alerts/api-alerts.ts'
-import type { LossyPath, TopologyFault } from '../definitions/topology.ts'
+import { isInternet } from '../../detect/definitions/alerts/diagnosis.ts'
+import type { LossyPath, TopologyFault, TopologyLink } from '../definitions/topology.ts'
 import { toHostPairKey } from './graph.ts'
 
 /** More lines would hide the cables. */
 export const MAX_LOST_PATHS = 6
+
+/** Returns the alert with all its victims, unless its losses would also mark nodes that are none. */
+export function withAllVictims(alert: Alert): Alert {
+  const { affected = [], omittedNodes = 0, losses = [] } = alert
+  if (omittedNodes === 0) return alert
+  const all = addUnlistedVictims(affected, losses)
+  const missingCount = affected.length + omittedNodes - all.length
+  return missingCount < 0 ? alert : { ...alert, affected: all, omittedNodes: missingCount }
+}
 
 export function toFault(alert: Alert): TopologyFault {
   const { id, summary, cause, affected = [] } = alert
@@ -25,13 +37,6 @@ export function toFault(alert: Alert): TopologyFault {
     lostPaths: selectLostPaths(alert),
     isSevere: isSevere(alert) || affected.length > 0,
   }
-}
-
-/** A failed path alone does not show which of its nodes is at fault. An ended fault has no culprit. */
-function findCulprit({ cause, hostname, headline, clearedAt, conditions: [lead] }: Alert): string | null {
-  if (clearedAt !== undefined) return null
-  if (cause) return cause.hostname
-  return lead?.scope !== 'path' || headline?.kind === 'drop' ? hostname : null
 }
 
 /** Gives each of the first victims a path before any gets its second. */
@@ -57,16 +62,44 @@ function selectLostPaths({ losses = [], affected = [], conditions }: Alert): [st
   return [...paths.values()].slice(0, MAX_LOST_PATHS)
 }
 
-/** Returns a test for whether an alert has lost this pair, or has cut off one of its ends. */
+/** Returns a test for whether an alert has lost the probes of this pair, or has cut off one of its ends. */
 export function bindLossExplainer(alerts: readonly Alert[]): (path: LossyPath) => boolean {
-  const victims = new Set(alerts.flatMap(({ affected = [] }) => affected))
+  // A filter for some ports lets the probes pass, and they do not go to the Internet.
+  const isProbed = ({ protocol, prefix = '' }: LostTraffic) => !protocol && !isInternet(prefix)
+  const victims = new Set(
+    alerts.flatMap(({ affected = [], losses }) => (!losses || losses.some(isProbed) ? affected : [])),
+  )
   const losses = alerts
-    .flatMap(({ losses = [] }) => losses)
-    .map(({ from, to }) => ({ from: from && new Set(from), to: to && new Set(to) }))
-  const isLost = (source: string, destination: string) =>
-    losses.some(({ from, to }) => (from?.has(source) ?? true) && (to?.has(destination) ?? true))
+    .flatMap(({ losses = [] }) => losses.filter(isProbed))
+    .map(({ from, to, prefix }) => ({ from: from && new Set(from), to: to && new Set(to), prefix }))
+  const has = (end: ReadonlySet<string> | null, name: string) => end?.has(name) ?? true
   return ({ hostname, peerHostname, target }) => {
     const peer = peerHostname ?? target
-    return victims.has(hostname) || victims.has(peer) || isLost(hostname, peer) || isLost(peer, hostname)
+    const isLost = ({ from, to, prefix }: (typeof losses)[number]) =>
+      prefix === undefined
+        ? (has(from, hostname) && has(to, peer)) || (has(from, peer) && has(to, hostname))
+        : has(from, hostname) && isInSubnet(prefix, target)
+    return victims.has(hostname) || victims.has(peer) || losses.some(isLost)
+  }
+}
+
+/**
+ * Returns a search for the alert of a link. A dead node may have more links than its alert lists, and the
+ * alert of a silent agent lists none of those whose state is therefore unknown.
+ */
+export function bindAlertFinder(alerts: readonly Alert[]): (link: TopologyLink) => string | null {
+  const byHost = Map.groupBy(
+    alerts.flatMap(({ id, conditions }) =>
+      conditions.flatMap(({ scope, name, hostname, clearedAt }) =>
+        scope === 'node' && clearedAt === undefined ? { id, hostname, isDead: name === 'interfaces' } : [],
+      ),
+    ),
+    ({ hostname }): string | null => hostname,
+  )
+  return ({ hostname, peerHostname, state, problems }) => {
+    const own = problems.find(({ alertId }) => alertId !== null)?.alertId
+    if (own || state === 'up') return own ?? null
+    const ofEnds = [hostname, peerHostname].flatMap((name) => byHost.get(name) ?? [])
+    return ofEnds.find(({ isDead }) => isDead || state === 'unknown')?.id ?? null
   }
 }

@@ -17,7 +17,7 @@ import {
   type TopologyNode,
   type TopologyProblem,
 } from '../definitions/topology.ts'
-import { bindLossExplainer, toFault } from './faults.ts'
+import { bindAlertFinder, bindLossExplainer, toFault, withAllVictims } from './faults.ts'
 import {
   type CabledNode,
   joinKey,
@@ -46,6 +46,7 @@ export interface AssessedTopology {
   readonly faults: readonly TopologyFault[]
   /** True if an open alert accounts for the loss. */
   readonly isExplained: (path: LossyPath) => boolean
+  readonly findAlertId: (link: TopologyLink) => string | null
   /** The conditions and affected nodes that did not fit in their alerts, and so cannot be placed. */
   readonly omittedConditions: number
   readonly truncatedHosts: readonly string[]
@@ -67,7 +68,7 @@ export function assessTopology(
 ): AssessedTopology {
   const cables = graph.bundles.flatMap((bundle) => bundle.cables)
   const placer = new FindingPlacer(graph, cables, state)
-  const alerts = state.alerts.alerts.filter((alert) => alert.state !== 'resolved')
+  const alerts = state.alerts.alerts.filter((alert) => alert.state !== 'resolved').map(withAllVictims)
   for (const alert of alerts) placer.addAlert(alert)
   const current = new Map([...traffic].filter(([name]) => graph.nodes.get(name)?.agentStatus === 'Fresh'))
   for (const [hostname, ports] of current)
@@ -110,6 +111,7 @@ export function assessTopology(
     lossyPaths: listLossyPaths(lossyProbes),
     faults: alerts.toSorted(compareBySeverity).map(toFault),
     isExplained: bindLossExplainer(alerts),
+    findAlertId: bindAlertFinder(alerts),
     omittedConditions: alerts.reduce(
       (sum, { omitted = 0, omittedNodes = 0 }) => sum + omitted + omittedNodes,
       0,

@@ -30,6 +30,7 @@ export function summarizeTopology({
   lossyPaths,
   faults,
   isExplained,
+  findAlertId,
 }: AssessedTopology): Pick<
   SummarizedTopology,
   'links' | 'groups' | 'groupLinks' | 'groupPaths' | 'unexplained'
@@ -83,9 +84,6 @@ export function summarizeTopology({
     },
   }
 }
-
-const findAlertId = ({ problems }: TopologyLink): string | null =>
-  problems.find(({ alertId }) => alertId !== null)?.alertId ?? null
 
 const hasFaults = ({ problems }: TopologyLink) => problems.some(({ name }) => name !== 'utilization')
 

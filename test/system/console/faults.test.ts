@@ -147,6 +147,27 @@ it('leads from an alert to its fault on the map, and from a link to its alert', 
   await page.getByText('Alert 77 is not open').waitFor()
 })
 
+it.each([
+  ['interfaces?find=down', 'leaf01.*swp51', 'leaf04.*swp52', '2'],
+  ['bgp?find=failed', 'leaf01.*swp51', 'leaf04.*swp52', '2'],
+  ['probes', 'server03', 'server02', '1'],
+])('links the failing rows of %s to their alert, and no other row', async (query, explained, other, id) => {
+  const page = await visit(`/network/${query}`)
+  const findLinks = (text: string) =>
+    page
+      .getByRole('row')
+      .filter({ hasText: RegExp(text) })
+      .first()
+      .locator('a[href^="/alerts/"]')
+  expect(await findLinks(explained).getAttribute('href')).toBe(`/alerts/${id}`)
+  await page
+    .getByRole('row')
+    .filter({ hasText: RegExp(other) })
+    .first()
+    .waitFor()
+  expect(await findLinks(other).count()).toBe(0)
+})
+
 /** Lists the lines that, as the browser draws them, touch a node other than their ends. */
 const FIND_TOUCHED_NODES = `[...document.querySelectorAll('.lines g')].flatMap((line) => {
   const path = line.querySelector('.line')

@@ -3,7 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { ALERT_KEY_PREFIX } from '../../../src/detect/definitions/alerts/alert.ts'
-import { createEvaluation } from '../../support/api-alerts.ts'
+import { createAlert, createEvaluation } from '../../support/api-alerts.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -124,6 +124,28 @@ it('shows no node as healthy once its poll fails, and says how to add the first 
   await page.route('**/api/v1/nodes', (route) => route.fulfill({ json: { nodes: [] } }))
   await page.reload()
   await page.getByRole('link', { name: 'Create the install line' }).waitFor()
+})
+
+it('shows no node as healthy while an alert cannot name all its nodes', async () => {
+  const { page } = await openConsole()
+  const alerts = [createAlert({ omittedConditions: 200 })]
+  await page.route('**/api/v1/alerts?all=true', (route) =>
+    route.fulfill({ json: { alerts, evaluation: createEvaluation() } }),
+  )
+  await page.goto('/nodes')
+  await page.getByText('An alert has too many nodes to name them all').waitFor()
+  expect(await listHealth(page)).not.toContain('Healthy')
+})
+
+it('offers a reader neither approval nor the setup', async () => {
+  const { page } = await openConsole()
+  await page.route('**/console/session', async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), administers: false, role: 'reader' } }),
+  )
+  await page.goto('/nodes')
+  await page.getByText('Only administrators can approve nodes.').waitFor()
+  const offers = page.getByRole('button', { name: 'Approve' }).or(page.getByText('Add nodes'))
+  expect(await offers.count()).toBe(0)
 })
 
 it("opens a node's page with its facts and changes, and marks its alerts and changes on the charts", async () => {

@@ -32,7 +32,14 @@ async function raise(before, after, rule?: string) {
   }
   const explainFlows = async () =>
     (await query('flows')).flows.map((row) => explain(...[toRowSubject('flows', row) ?? []].flat()))
-  return { alerts, explain, explainTrace, explainFlows }
+  const explainRows = async (question: string, list = question) => {
+    const { [list]: rows } = await query(question)
+    return rows.flatMap((row) => {
+      const subject = toRowSubject(question, row)
+      return subject ? [[row.hostname ?? row.name, ...explain(subject)]] : []
+    })
+  }
+  return { alerts, explain, explainTrace, explainFlows, explainRows }
 }
 
 const withoutRoute = (network, prefix: string) =>
@@ -51,10 +58,39 @@ describe('with the alerts of the engine', () => {
     expect(await explainTrace('server01', '10.77.0.1')).toEqual(['dropped'])
     expect(await explainTrace('server01', '10.1.1.1')).toEqual(['delivered'])
     expect(await explainFlows()).toEqual([[summary]])
+    // No cause is known, and the nodes that lack the route are healthy.
+    expect(['leaf01', 'spine01'].map((name) => findNodeRole(alerts[0], name))).not.toContain('culprit')
     const toAddress = (address: string, ...hostnames: string[]) => ({ kind: 'address', address, hostnames })
     expect(isCutOff(alerts, [toAddress('10.1.2.101', 'server02')])).toBe(true)
     expect(explain(toAddress('10.1.2.77'))).toEqual([summary])
     expect(explain(toAddress('10.1.1.101', 'server01'))).toEqual([])
+  })
+
+  test('a cut cable explains its ports and the endpoint behind it, and no port that was down before', async () => {
+    const create = () => {
+      const network = leafSpine()
+      network.link('leaf01', 'swp9', { state: 'down' })
+      return network
+    }
+    const down = { state: 'down' }
+    const cut = create().change('leaf02', 'swp1', down).change('server02', 'eth1', down)
+    const { alerts, explainRows } = await raise(create(), cut)
+    const [{ summary }] = alerts
+    expect(await explainRows('interfaces', 'link')).toEqual([
+      ['leaf01'],
+      ['leaf02', summary],
+      ['server02', summary],
+    ])
+    expect((await explainRows('endpoints')).filter(([, alert]) => alert)).toEqual([['server02', summary]])
+  })
+
+  test('a failed BGP session is found by the address of its peer, and in its own VRF', async () => {
+    const create = (state: string) =>
+      leafSpine().put('bgp', 'leaf01', { vrf: 'default', peerName: '10.1.1.101', peerHostname: null, state })
+    const { alerts, explain, explainRows } = await raise(create('established'), create('failed'))
+    expect(await explainRows('bgp')).toEqual([['leaf01', alerts[0].summary]])
+    const session = { kind: 'bgp', hostname: 'leaf01', peerName: '10.1.1.101', vrf: 'default' }
+    expect(explain({ ...session, vrf: 'red' }, { ...session, peerName: '10.1.1.10' })).toEqual([])
   })
 
   test('a lost VTEP explains the paths of its tunnel', async () => {
@@ -103,6 +139,16 @@ describe('in a large network', () => {
       false,
     ])
     expect([findNodeRole(alert, 'lost299'), findNodeRole(alert, 'other1')]).toEqual(['victim', undefined])
+  })
+
+  test('many losses between large groups do not store each group again', () => {
+    const losses = Array.from({ length: 40 }, (_, i) => ({
+      from: listNames('a', 500).toSpliced(i, 1),
+      to: listNames('b', 500).toSpliced(i, 1),
+    }))
+    const alert = createLossAlert(losses)
+    expect(JSON.stringify(alert.losses).length).toBeLessThan(10_000)
+    expect([explainsDrop(alert, 'a0', 'b499'), explainsDrop(alert, 'a0', 'a1')]).toEqual([true, false])
   })
 
   test('the last of 500 prefixes is found', () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { omitsNodes } from '../../../web/pages/nodes/node-health.ts'
 import { buildNodeRows, parseSortOrder, searchRows, sortRows } from '../../../web/pages/nodes/node-rows.ts'
 
 const toNode = (hostname, overrides = {}) => ({
@@ -18,7 +19,13 @@ const NODES = [
   toNode('server01'),
   toNode('spine01', { os: 'Cumulus Linux' }),
 ]
-const ALERT = { severity: 'CRITICAL', hostname: 'spine01', conditions: [], affected: ['server01'] }
+const ALERT = {
+  severity: 'CRITICAL',
+  hostname: 'spine01',
+  culprit: 'spine01',
+  conditions: [],
+  affected: ['server01'],
+}
 const TIERS = ['leaf01', 'spine01'].map((hostname, i) => ({ hostname, tier: i + 1 }))
 const rows = buildNodeRows(NODES, [ALERT], TIERS, 'complete')
 const listNames = (some) => some.map(({ hostname }) => hostname)
@@ -35,7 +42,22 @@ test('requests come first, then the culprit, then its victims; a hint is no prob
   ])
 })
 
-test.for(['past', 'unevaluated', 'stale'])('no node is good on %s evidence', (evidence) => {
+test('the node of an alert without a culprit is not blamed', () => {
+  const found = buildNodeRows(NODES, [{ ...ALERT, culprit: null }], [], 'complete')
+  expect(found.at(-1).health.label).toBe('Affected')
+})
+
+test('an alert omits nodes if it leaves out victims, or conditions other than details', () => {
+  const alerts = [
+    { omittedConditions: 9, conditions: [{ detail: true }] },
+    { omittedConditions: 9, conditions: [{ detail: false }] },
+    { affectedCount: 2 },
+    { affectedCount: 2, losses: [{ from: null, to: ['server01', 'server02'] }] },
+  ]
+  expect(alerts.map((fields) => omitsNodes({ ...ALERT, ...fields }))).toEqual([false, true, true, false])
+})
+
+test.for(['past', 'unevaluated', 'truncated', 'stale'])('no node is good on %s evidence', (evidence) => {
   expect(buildNodeRows(NODES, [], [], evidence).map(({ health }) => health.level)).not.toContain('good')
 })
 

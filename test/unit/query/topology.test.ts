@@ -316,6 +316,19 @@ describe('faults', () => {
     ])
   })
 
+  it.each([
+    [['server03', 'server04'], ['server03', 'server04'], false],
+    [['server02', 'server03', 'server04'], ['server03'], true],
+  ])('have the victims that their alert omits, if its losses tell them: %j', async (to, victims, warns) => {
+    const fabric = new FakeFabric()
+    const omission = { affected: ['server03'], omittedNodes: 1, losses: [{ from: null, to }] }
+    fabric.alerts.push({ ...outage, ...omission, conditions: [] })
+    const result = await fabric.query()
+    expect(result.faults).toMatchObject([{ victims }])
+    expect(listTroubledNodes(result)).toEqual(victims.map((name) => `${name} bad`))
+    expect(JSON.stringify(result.notes ?? []).includes('omit')).toBe(warns)
+  })
+
   it('take the source of an example if a victim has lost too many nodes to list', () => {
     const examplePath = { from: 'server99', to: '10.1.0.3', vrf: 'default' }
     const conditions = [createCondition(NOW, { ...PATH, examplePath })]
@@ -359,6 +372,33 @@ describe('faults', () => {
     expect(groupPaths!.map(({ from, to }) => `${names[from]}, ${names[to]}`)).toEqual([
       ...['leaf01, tier 0', 'leaf02, tier 0', 'tier 1, tier 0'],
     ])
+  })
+
+  it.each([
+    ['a filter for some ports', { from: ['server01'], to: ['server02'], protocol: 'tcp' }, ['server02'], 1],
+    ['a lost default route', { from: ['server01'], to: ['server02'], prefix: '0.0.0.0/0' }, ['server01'], 1],
+    [
+      'another prefix behind the peer',
+      { from: ['server01'], to: ['server02'], prefix: '10.9.0.0/24' },
+      [],
+      1,
+    ],
+    ["the target's prefix", { from: ['server01'], to: [], prefix: '10.1.0.0/24' }, [], 0],
+    ["the target's address", { from: ['server01'], to: [], prefix: '10.1.0.2' }, [], 0],
+  ])('hide the loss of a probe only if they have lost it: %s', async (_, loss, affected, count) => {
+    const fabric = new FakeFabric()
+    fabric.alerts.push({ ...outage, affected, losses: [loss] })
+    fabric.add('probe', 'server01', { target: '10.1.0.2', targetHostname: 'server02', state: 'down' })
+    expect((await fabric.query({ summary: true })).unexplained!.lossyPathCount).toBe(count)
+  })
+
+  it.each([
+    ['interfaces', 0],
+    ['agents', 1],
+  ])('account for the unlisted links of a dead node, and not of a silent one: %s', async (name, count) => {
+    const fabric = new FakeFabric().fail({ name, scope: 'node', hostname: 'spine01', interface: undefined })
+    fabric.add('link', 'leaf01', { interface: 'swp51', state: 'down' })
+    expect((await fabric.query({ summary: true })).unexplained!.linkCount).toBe(count)
   })
 
   it('do not hide the links and the probe loss that none of them accounts for', async () => {

@@ -2,7 +2,7 @@
 
 import { type ApiAlert, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
-import { getCulprit, listVictims } from '../../lib/alert-subjects.ts'
+import { listVictims } from '../../lib/alert-subjects.ts'
 import { type CellLevel, LEVEL_ORDER } from '../../lib/table/status.ts'
 
 export interface NodeHealth {
@@ -12,14 +12,16 @@ export interface NodeHealth {
 
 /**
  * How far the absence of problems can be trusted. `stale`: the nodes could not be read lately. `unevaluated`:
- * alerts may be missing. `past`: the history does not record whether they were evaluated.
+ * alerts may be missing. `truncated`: an alert does not name all its nodes. `past`: the history does not
+ * record whether they were evaluated.
  */
-export type Evidence = 'complete' | 'past' | 'unevaluated' | 'stale'
+export type Evidence = 'complete' | 'past' | 'unevaluated' | 'truncated' | 'stale'
 
 const QUIET_HEALTH: Readonly<Record<Evidence, NodeHealth>> = {
   complete: { level: 'good', label: 'Healthy' },
   past: { level: 'unused', label: 'Reporting' },
   unevaluated: { level: 'unknown', label: 'Reporting' },
+  truncated: { level: 'unknown', label: 'Reporting' },
   stale: { level: 'unknown', label: 'Unknown' },
 }
 
@@ -35,8 +37,14 @@ export function groupAlertsByHost(alerts: readonly ApiAlert[]): ReadonlyMap<stri
   return byHost
 }
 
+/** True if the alert may leave out a node. Its details come last, and only repeat the other conditions. */
+export function omitsNodes(alert: ApiAlert): boolean {
+  const { omittedConditions, conditions, affectedCount = 0 } = alert
+  return (omittedConditions > 0 && !conditions.at(-1)?.detail) || listVictims(alert).length < affectedCount
+}
+
 function describeAlert(alert: ApiAlert, hostname: string): NodeHealth {
-  if (getCulprit(alert) !== hostname) return { level: 'warning', label: 'Affected' }
+  if (alert.culprit !== hostname) return { level: 'warning', label: 'Affected' }
   return isSevere(alert) ? { level: 'bad', label: 'Fault' } : { level: 'warning', label: 'Warning' }
 }
 

@@ -12,6 +12,7 @@ import { useFetch, useSession } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
 import { Advice } from './node-facts.tsx'
+import type { Evidence } from './node-health.ts'
 import {
   buildNodeRows,
   type NodeRow,
@@ -25,11 +26,15 @@ import { useNodes } from './use-nodes.ts'
 
 const POLL_INTERVAL_MS = 10_000
 const MAX_NAMED_NODES = 3
-const UNEVALUATED_TEXT = 'Alerts are not fully evaluated, so a node that reports may still have a fault.'
+const DOUBTS: Partial<Record<Evidence, string>> = {
+  unevaluated: 'Alerts are not fully evaluated, so a node that reports may still have a fault.',
+  truncated: 'An alert has too many nodes to name them all, so a node that reports may still be affected.',
+}
 
 /** Lists the agents, the polled devices and the hosts that wait for approval, problems first. */
 export function NodesPage() {
   const { around } = useLocation()
+  const { administers } = useSession()
   const { nodes, alerts, evidence } = useNodes({}, POLL_INTERVAL_MS)
   const [approval, setApproval] = useState<AdminAction>()
   const records = nodes.data?.nodes
@@ -51,19 +56,17 @@ export function NodesPage() {
   )
   // The polls render this page every second.
   const list = useMemo(() => <NodeList rows={rows} onApprove={setApproval} />, [rows])
-  const isUnevaluated = evidence === 'unevaluated' && rows.length > 0 && (alerts.data ?? alerts.error)
+  const doubt = rows.length > 0 && (alerts.data ?? alerts.error) && DOUBTS[evidence]
   const notes = nodes.data?.notes?.filter(({ code }) => code !== 'no-agents') ?? []
   return (
     <section class="nodes-page">
       <div class="title">
         <h1>Nodes</h1>
         <LiveIndicator poll={nodes} isOutdated={evidence === 'stale'} />
-        {rows.length > 0 && <PageLink to="/settings">Add nodes</PageLink>}
+        {administers && rows.length > 0 && <PageLink to="/settings">Add nodes</PageLink>}
       </div>
       <RequestFailure error={nodes.error} />
-      <WarningBanner
-        messages={[...getResponseWarnings({ notes }), ...(isUnevaluated ? [UNEVALUATED_TEXT] : [])]}
-      />
+      <WarningBanner messages={[...getResponseWarnings({ notes }), ...(doubt ? [doubt] : [])]} />
       {approval && around === undefined && (
         <AdminActionForm
           key={approval.description}
@@ -175,7 +178,9 @@ function NoMatch({ find }: { readonly find: string }) {
 }
 
 function NoNodes({ isPast }: { readonly isPast: boolean }) {
+  const { administers } = useSession()
   if (isPast) return <p class="card">No node was known at this time.</p>
+  if (!administers) return <p class="card">No nodes yet. An administrator can add them.</p>
   return (
     <div class="card nodes-empty">
       <h2>No nodes yet</h2>

@@ -1,11 +1,11 @@
-import { isFullyEvaluated, isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { isFullyEvaluated, isOpen, isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
 import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
 import type { PollState } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { type UrlParams, useLocation } from '../../lib/router.ts'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useNodeQuery } from '../node/use-node-query.ts'
-import type { Evidence } from './node-health.ts'
+import { type Evidence, omitsNodes } from './node-health.ts'
 
 interface NodesResponse extends ApiResponse {
   readonly nodes: readonly NodeRecord[]
@@ -20,7 +20,8 @@ export function useNodes(params: UrlParams, intervalMs: number) {
     if (isOutdated(nodes)) return 'stale'
     if (!alerts.data || isOutdated(alerts)) return 'unevaluated'
     if (around !== undefined) return 'past'
-    return isFullyEvaluated(alerts.data) ? 'complete' : 'unevaluated'
+    if (!isFullyEvaluated(alerts.data)) return 'unevaluated'
+    return alerts.data.alerts.filter(isOpen).some(omitsNodes) ? 'truncated' : 'complete'
   }
   return { nodes, alerts, evidence: getEvidence() }
 }

@@ -6,16 +6,19 @@ import type { EndpointRow } from '../../lib/endpoints.ts'
 import type { ApiRow } from '../../lib/table/columns.ts'
 import { findProblemLevel } from '../../lib/table/status.ts'
 
-const toPort = (field: string) => (row: ApiRow) =>
-  ({ kind: 'port', hostname: String(row.hostname), interface: String(row[field]) }) as const
+const toPort = (row: ApiRow) =>
+  ({ kind: 'port', hostname: String(row.hostname), interface: String(row.interface) }) as const
+
+const toSession = ({ hostname, peerName, vrf }: ApiRow) =>
+  ({ kind: 'bgp', hostname: String(hostname), peerName: String(peerName), vrf: String(vrf) }) as const
 
 const SUBJECTS_BY_QUERY = new Map<string, (row: ApiRow) => AlertSubject>([
   ['flows', (row) => ({ kind: 'flow', name: String(row.name), path: toFlowPath(row) })],
   ['probes', toProbePath],
   ['endpoints', toEndpoint],
-  ['bgp', toPort('peerName')],
+  ['bgp', toSession],
   ...['interfaces', 'interfaces-type', 'interfaces-physical', 'ospf', 'bfd'].map(
-    (name) => [name, toPort('interface')] as const,
+    (name) => [name, toPort] as const,
   ),
 ])
 

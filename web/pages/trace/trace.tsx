@@ -9,7 +9,7 @@ import {
 } from '../../components/common.tsx'
 import { ExplainingAlerts } from '../../components/explaining-alerts.tsx'
 import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
-import { findExplainingAlerts, getCulprit, type PathSubject } from '../../lib/alert-subjects.ts'
+import { findExplainingAlerts, type PathSubject } from '../../lib/alert-subjects.ts'
 import { useLiveFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
@@ -116,11 +116,11 @@ function TraceSummary({ result, subjects }: TraceSummaryProps) {
 function RemoteCause({ subjects }: Pick<TraceSummaryProps, 'subjects'>) {
   const stops = subjects.flatMap((path) => (path.verdict === 'dropped' && path.stops) || [])
   const alerts = findExplainingAlerts(useAlertsResponse(stops.length > 0)?.alerts ?? [], ...subjects)
-  const culprits = listDistinct(alerts.map(getCulprit))
-  if (culprits.length !== 1 || stops.length === 0 || stops[0]!.hostname === culprits[0]) return null
+  const [culprit, ...others] = new Set(alerts.map((alert) => alert.culprit))
+  if (!culprit || others.length > 0 || stops.length === 0 || stops[0]!.hostname === culprit) return null
   return (
     <p>
-      That is where the packets stop. The probable cause is on <HostLink name={culprits[0]!} />.
+      That is where the packets stop. The probable cause is on <HostLink name={culprit} />.
     </p>
   )
 }

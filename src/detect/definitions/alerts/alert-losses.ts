@@ -15,3 +15,12 @@ export interface LostTraffic {
   /** Set if some packets arrive, such as the small ones. */
   readonly partial?: true
 }
+
+type Ends = Pick<LostTraffic, 'from' | 'to'>
+
+/** An alert lists only its first victims, but the shorter end of each loss has them all. */
+export function addUnlistedVictims(listed: readonly string[], losses: readonly Ends[]): string[] {
+  const selectShorter = ({ from, to }: Ends) =>
+    (from && to ? (from.length < to.length ? from : to) : (from ?? to)) ?? []
+  return [...new Set([...listed, ...losses.flatMap(selectShorter)])]
+}

@@ -160,6 +160,19 @@ export function involvesHost(alert: Alert, matches: (hostname: string) => boolea
   return [alert.hostname, alert.cause?.hostname, ...ends].some((host) => host !== undefined && matches(host))
 }
 
+/** A failed path alone does not show which of its nodes is at fault. An ended fault has no culprit. */
+export function findCulprit({
+  cause,
+  hostname,
+  headline,
+  clearedAt,
+  conditions: [lead],
+}: Alert): string | null {
+  if (clearedAt !== undefined) return null
+  if (cause) return cause.hostname
+  return lead?.scope !== 'path' || headline?.kind === 'drop' ? hostname : null
+}
+
 /** The latest result of a continuously evaluated check. */
 export interface ContinuousCheckResult
   extends Pick<ValidationResult, 'check' | 'verdict' | 'judged' | 'failed' | 'unknown'> {

@@ -43,6 +43,8 @@ export interface ApiAlert {
   /** What failed, and who had lost what at the latest notification. Absent before 0.5.0, like `affected`. */
   readonly fault?: string
   readonly loss?: AlertLoss | null
+  /** The node to repair, if it is known. */
+  readonly culprit?: string | null
   /** The first of the nodes and addresses that it cuts off now. */
   readonly affected?: readonly string[]
   readonly affectedCount?: number
