@@ -229,7 +229,7 @@ function defineTests() {
         await page.getByRole('dialog').getByLabel('URL').fill('http://127.0.0.1:9/')
         await clickButton('Save')
         await page.getByText('Slack, for INFO and above.').waitFor()
-        expect((await readJson('export')).channels).toMatchObject({ slack: { type: 'slack' } })
+        expect((await readJson('export')).channels).toMatchObject([{ name: 'slack', type: 'slack' }])
       }))
 
     it('approve a new node', async () => {
