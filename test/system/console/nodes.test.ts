@@ -87,7 +87,7 @@ it('lists problems first with advice, and can be searched, sorted and shown for 
   const readRow = (name: string) => page.getByRole('row', { name: new RegExp(`^${name}`) }).textContent()
   await expect
     .poll(() => readRow('leaf01'))
-    .toMatch(/leaf192.0.2.11 eth010.0.0.11 loCumulus LinuxSN2410.*<b>link/)
+    .toMatch(/leaf\?192.0.2.11 eth010.0.0.11 loCumulus LinuxSN2410.*<b>link/)
   expect(await readRow('server02')).toMatch(/No heartbeat for 10m.*netq config show server/)
   expect(await readRow('leaf07')).toMatch(/ABAB-ABAB-ABAB-ABAB.*Approve/)
 
@@ -162,7 +162,7 @@ it("opens a node's page with its facts and changes, and marks its alerts and cha
   await page.goto('/node?hostname=leaf01')
   await expect
     .poll(() => page.getByLabel('System information').textContent())
-    .toMatch(/^RoleleafAddresses192.0.2.11.*Neighborsleaf02.*spine01spine02/)
+    .toMatch(/^Roleleaf\?Addresses192.0.2.11.*Neighborsleaf02.*spine01spine02/)
   await page.getByRole('region', { name: 'Changes in the last 24 hours' }).getByText('link swp51').waitFor()
 
   const chart = page.getByRole('region', { name: 'CPU' })

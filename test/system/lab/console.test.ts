@@ -15,6 +15,7 @@ const { NETQ_PICTURES } = process.env
 const SCREENSHOT_DIR = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
 
 const DEADLINE_MS = 120_000
+const PROBE_SETTLE_MS = 40_000
 
 /** Each fault, with what the console must name as its cause. */
 const FAULTS = [
@@ -151,6 +152,8 @@ function defineTests() {
       test.onTestFinished(() => runFault('heal', fault))
       await getAlerts().getByText('firing').nth(index).waitFor()
     }
+    // Lost probes have a pending alert of their own for some seconds, before they join that of their fault.
+    if (SCREENSHOT_DIR) await page.waitForTimeout(PROBE_SETTLE_MS)
     const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
     for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
     await inspect('alert', alertPath!, 'Probable cause', true)

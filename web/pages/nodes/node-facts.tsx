@@ -9,7 +9,7 @@ export function NodeRole({ row: { role, isRoleInferred } }: { readonly row: Node
   if (!isRoleInferred) return <>{role}</>
   return (
     <span class="node-inferred" title="Inferred from the cabling. The label role overrides it.">
-      {role}
+      {role}?
     </span>
   )
 }
