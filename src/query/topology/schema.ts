@@ -139,8 +139,9 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
       { hostname: 'Hostname', state: 'State', reason: 'Reason' },
       'Only with `summary`: the worst link between two groups, which `from` and `to` index',
     ),
-    groupPaths: describe(
-      createArraySchema(createCountsSchema(['from', 'to'])),
+    groupPaths: describeList(
+      { from: numberSchema, to: numberSchema },
+      { from: 'From', to: 'To' },
       'Only with `summary`: up to 6 pairs of groups that have lost traffic between them',
     ),
     unexplained: describe(
