@@ -297,7 +297,7 @@ function createSampleStore(now: number): object {
     pipeline: () => {
       const replies: unknown[] = []
       return {
-        hgetall: () => replies.push({ size: '1' }),
+        call: () => replies.push(['size', '1']),
         hget: () => replies.push(null),
         hmget: () => replies.push([]),
         exec: async () => replies.map((reply) => [null, reply]),
