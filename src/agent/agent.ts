@@ -134,6 +134,7 @@ export class Agent implements HeartbeatSource {
       heartbeatMs: this.options.heartbeatMs,
       ...(this.options.configWarnings ? { configWarnings: this.options.configWarnings } : {}),
       ...(this.options.labels && { labels: this.options.labels }),
+      ...(this.source?.notProvided && { notProvided: this.source.notProvided }),
       ...this.writer!.getHealth(),
     }
   }

@@ -23,6 +23,8 @@ export interface RowSource {
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** Number of rows that are over the row limit or malformed, per table. */
   readonly leftOut?: Readonly<Record<string, number>>
+  /** The names of the tables that the source never collects. */
+  readonly notProvided?: readonly string[]
   /** Absent if the source cannot probe. */
   readonly probes?: ProbeAssignmentListener | undefined
   /** Receives that setting with each heartbeat, and the telemetry servers. Safe to call unbound. */

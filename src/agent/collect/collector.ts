@@ -5,6 +5,7 @@ import type { KernelEvent, TableSource } from '../../tables/core/source-definiti
 import type { RowSink, RowSource, SourceListener } from '../pipeline-interfaces.ts'
 import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'
 import { type KernelEventListener, listPollTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
+import { LOCAL_NODE, type NodeAccess } from '../sources/node-access.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { CausalOrdering, type PollScheduler } from './causal-ordering.ts'
 import { CollectionHealth } from './collection-health.ts'
@@ -16,6 +17,8 @@ export interface TableCollectorOptions {
   readonly sink: RowSink
   readonly log: Logger
   readonly onSourceRead?: SourceListener
+  /** Default: the node that this process runs on. */
+  readonly node?: NodeAccess
   /** Interval of the periodic poll; default 15 s. */
   readonly periodMs?: number
   /** Timeout per source; default 10 s. */
@@ -54,15 +57,17 @@ export class TableCollector implements RowSource, KernelEventListener, PollSched
       sink,
       log,
       onSourceRead,
+      node = LOCAL_NODE,
       periodMs = 15_000,
       timeoutMs = 10_000,
       maxRows = 100_000,
     } = options
     const sources = tables.flatMap((table) => table.sources)
     const triggers = listPollTriggers(sources)
-    const netlink = new NetlinkMonitor(triggers, this, log, options.netlinkBufferBytes)
+    const netlink = new NetlinkMonitor(triggers, this, log, options.netlinkBufferBytes, node.enter)
     const ordering = new CausalOrdering(tables, { scheduler: this, netlink, sink })
     const shared = {
+      node,
       timeoutMs,
       maxRows,
       netlink,
@@ -98,6 +103,11 @@ export class TableCollector implements RowSource, KernelEventListener, PollSched
     for (const group of this.groups) group.pollAll()
   }
 
+  /** Polls sources whose output may have changed, after the debounce. */
+  pollSources(sources: readonly TableSource[]): void {
+    for (const group of this.groups) group.markDue((source) => sources.includes(source))
+  }
+
   /** Resolves when all subprocesses have exited. No rows are emitted after the call. */
   async stop(): Promise<void> {
     clearInterval(this.pollTimer)
@@ -128,10 +138,7 @@ export class TableCollector implements RowSource, KernelEventListener, PollSched
   /** Creates one watch per daemon that announces its changes. */
   private createWatches(sources: readonly TableSource[]): DaemonChangeWatch[] {
     return [...Map.groupBy(sources, toWatchKey).values()].flatMap((watched) => {
-      const onChange = () => {
-        for (const group of this.groups) group.markDue((source) => watched.includes(source))
-      }
-      return createChangeWatch(watched[0]!, onChange) ?? []
+      return createChangeWatch(watched[0]!, () => this.pollSources(watched), this.options.node) ?? []
     })
   }
 }

@@ -10,6 +10,7 @@ import {
 import type { RowSink, SourceListener } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'
 import { type NetlinkEventQueue, POLL_TRIGGER_BY_OBJECT_KIND } from '../sources/netlink-monitor.ts'
+import type { NodeAccess } from '../sources/node-access.ts'
 import { readTableSource } from '../sources/read-source.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 import type { CausalOrdering, PollScheduler } from './causal-ordering.ts'
@@ -18,6 +19,7 @@ import { KernelObjectCache } from './kernel-object-cache.ts'
 import { SourcePollState, toSourceKey } from './source-poll-state.ts'
 
 interface PollGroupOptions {
+  readonly node: NodeAccess
   readonly timeoutMs: number
   readonly log: ThrottledLog
   readonly health: CollectionHealth
@@ -241,10 +243,11 @@ export class TablePollGroup implements PollScheduler {
   }
 
   private runSource({ source }: SourcePollState) {
-    const { timeoutMs } = this.options
+    const { timeoutMs, node } = this.options
     const { signal } = this.abortController
-    if (!this.incremental || source.kind !== 'netlink') return readTableSource(source, timeoutMs, signal)
-    return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink))
+    if (!this.incremental || source.kind !== 'netlink')
+      return readTableSource(source, timeoutMs, signal, node)
+    return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink, node))
   }
 
   private async parseAndEmit(

@@ -1,6 +1,4 @@
 import { once } from 'node:events'
-import { readdir } from 'node:fs/promises'
-import { connect } from 'node:net'
 import { basename, join } from 'node:path'
 import { errorMessage } from '../../base/platform/log.ts'
 import { loadPeerCredentialsReader } from '../../base/platform/native/ffi.ts'
@@ -8,16 +6,17 @@ import { compareStrings } from '../../base/text/format/natural-sort.ts'
 import { formatBirdHeader } from '../../collect/linux/core/bird.ts'
 import type { BirdSource } from '../../tables/core/source-definitions.ts'
 import type { SourceReadResult } from './exec.ts'
+import { createSetPerNode, LOCAL_NODE, type NodeAccess } from './node-access.ts'
 
 /** Where Debian's and Red Hat's packages, Calico and a build from source put their control sockets. */
-const BIRD_RUN_DIRS = ['/run/bird', '/run/calico', '/usr/local/var/run']
+export const BIRD_RUN_DIRS = ['/run/bird', '/run/calico', '/usr/local/var/run']
 /** Enough for 10,000 BGP sessions. */
 const MAX_RESPONSE_BYTES = 16 << 20
 /** Every other line of a reply starts with a space, or has a hyphen after its code. */
 const LAST_LINE_PATTERN = /^\d{4} /
 
 /** The control sockets on which a BIRD has answered since the agent started. */
-const answeredPaths = new Set<string>()
+const getAnsweredPaths = createSetPerNode()
 let peerReader: ReturnType<typeof loadPeerCredentialsReader> | undefined
 
 /**
@@ -29,15 +28,17 @@ export async function readBirdSource(
   timeoutMs: number,
   signal: AbortSignal,
   runDirs = BIRD_RUN_DIRS,
+  node: NodeAccess = LOCAL_NODE,
 ): Promise<SourceReadResult> {
+  const answeredPaths = getAnsweredPaths(node)
   let text = ''
   let socketPath = ''
   let gap: string | undefined
   const pids = new Set<number>()
   try {
-    for (socketPath of (await Promise.all(runDirs.map(listControlSockets))).flat()) {
+    for (socketPath of (await Promise.all(runDirs.map((dir) => listControlSockets(node, dir)))).flat()) {
       const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-      const response = await queryBird(socketPath, source, pids, deadline)
+      const response = await queryBird(node, socketPath, source, pids, deadline)
       if (response) text += formatBirdHeader(basename(socketPath, '.ctl')) + response
       if (response !== undefined) answeredPaths.add(socketPath)
       else if (answeredPaths.has(socketPath)) gap = `BIRD has crashed; start it, or remove ${socketPath}`
@@ -50,15 +51,16 @@ export async function readBirdSource(
   }
 }
 
-async function listControlSockets(dir: string): Promise<string[]> {
-  const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
+async function listControlSockets(node: NodeAccess, dir: string): Promise<string[]> {
+  const entries = await node.listDirectory(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return []
     throw error
   })
   const isBird = (name: string) =>
     name.endsWith('.ctl') && (basename(dir) === 'bird' || name.startsWith('bird'))
   // The first socket of a daemon names it, so `bird.ctl` precedes `bird-readonly.ctl`.
-  return names
+  return entries
+    .map(({ name }) => name)
     .filter(isBird)
     .sort((a, b) => a.length - b.length || compareStrings(a, b))
     .map((name) => join(dir, name))
@@ -68,13 +70,19 @@ async function listControlSockets(dir: string): Promise<string[]> {
  * Returns the replies without their codes; undefined if the socket refuses the connection.
  * @param pids the daemons that were read. One can have several sockets, and the others return nothing.
  */
-async function queryBird(path: string, source: BirdSource, pids: Set<number>, signal: AbortSignal) {
+async function queryBird(
+  node: NodeAccess,
+  path: string,
+  source: BirdSource,
+  pids: Set<number>,
+  signal: AbortSignal,
+) {
   peerReader ??= loadPeerCredentialsReader()
   const readPeer = await peerReader
   // `restrict` makes the connection read-only. BIRD speaks first, so each reply is answered with a command.
   const pending = ['restrict', ...source.commands]
   let { listFollowUps } = source
-  const socket = connect({ path, signal }).setEncoding('utf8')
+  const socket = node.connect(path, signal).setEncoding('utf8')
   let text = ''
   let rest = ''
   try {

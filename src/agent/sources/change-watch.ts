@@ -6,7 +6,9 @@ import type {
   UnixHttpEndpoint,
 } from '../../tables/core/source-definitions.ts'
 import { execCommand } from './exec.ts'
+import { FRR_RUN_DIR } from './frr-vty.ts'
 import { FrrDaemonWatch } from './frr-watch.ts'
+import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
 
 /** A subscription to a daemon's change notifications. They only trigger polls; their content is ignored. */
 export interface DaemonChangeWatch {
@@ -17,10 +19,15 @@ export interface DaemonChangeWatch {
 }
 
 /** Returns undefined if the source's daemon does not announce its changes. */
-export function createChangeWatch(source: TableSource, onChange: () => void): DaemonChangeWatch | undefined {
+export function createChangeWatch(
+  source: TableSource,
+  onChange: () => void,
+  node: NodeAccess = LOCAL_NODE,
+): DaemonChangeWatch | undefined {
+  if (source.frrWatch) return new FrrDaemonWatch(source.frrWatch, onChange, FRR_RUN_DIR, node)
+  if (node !== LOCAL_NODE) return undefined
   const endpoint = getEventsEndpoint(source)
   if (endpoint) return watchSocket(endpoint, onChange)
-  if (source.frrWatch) return new FrrDaemonWatch(source.frrWatch, onChange)
   return source.watch && watchProcess(source.watch, onChange)
 }
 

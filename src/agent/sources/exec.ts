@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
 import { type ExecCommand, formatExecCommand } from '../../tables/core/source-definitions.ts'
+import { createSetPerNode, LOCAL_NODE, type NodeAccess } from './node-access.ts'
 
 /** Result of reading a source once. */
 export type SourceReadResult =
@@ -18,7 +19,7 @@ const MAX_STDERR_CHARS = 4096
 const EXIT_NOT_FOUND = 127
 const KILL_WAIT_MS = 2000
 /** Commands that were killed but have not exited, e.g. because they are blocked on a sensor bus. */
-const stuckCommands = new Set<string>()
+const getStuckCommands = createSetPerNode()
 
 /** Consumes output as a stream. If a method throws, the program is killed. */
 export interface CommandOutputSink {
@@ -42,12 +43,16 @@ export async function execCommand(
   timeoutMs: number,
   signal: AbortSignal,
   sink?: CommandOutputSink,
+  node: NodeAccess = LOCAL_NODE,
 ): Promise<SourceReadResult> {
+  const stuckCommands = getStuckCommands(node)
   if (stuckCommands.has(command.argv.join(' ')))
     return toFailure(command, 'was killed but is stuck in the kernel')
   try {
-    const child = await spawnProcess(command.argv, commandEnvironment())
-    return child ? await collectResult(child, command, timeoutMs, signal, sink) : { kind: 'absent' }
+    const child = await spawnProcess(command.argv, commandEnvironment(), node.enter)
+    return child
+      ? await collectResult(child, command, timeoutMs, signal, sink, stuckCommands)
+      : { kind: 'absent' }
   } catch (error) {
     return toFailure(command, `could not be started: ${errorMessage(error)}`)
   }
@@ -63,6 +68,7 @@ async function collectResult(
   timeoutMs: number,
   signal: AbortSignal,
   sink: CommandOutputSink | undefined,
+  stuckCommands: Set<string>,
 ): Promise<SourceReadResult> {
   const output: Buffer[] = []
   let bytes = 0

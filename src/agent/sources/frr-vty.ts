@@ -1,5 +1,5 @@
-import { readdir } from 'node:fs/promises'
-import { connect, type Socket } from 'node:net'
+import type { Dirent } from 'node:fs'
+import type { Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { errorMessage } from '../../base/platform/log.ts'
 import {
@@ -9,6 +9,7 @@ import {
 } from '../../collect/linux/core/frr.ts'
 import { ALL_FRR_DAEMONS, type FrrVtySource } from '../../tables/core/source-definitions.ts'
 import { MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
+import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
 import { readViaVtysh } from './vtysh-wrapper.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
@@ -27,14 +28,17 @@ export async function readVtySource(
   timeoutMs: number,
   signal: AbortSignal,
   runDir = FRR_RUN_DIR,
+  node: NodeAccess = LOCAL_NODE,
 ): Promise<SourceReadResult> {
   try {
-    const sockets = await findVtySockets(source.daemon, runDir)
-    if (!sockets && !source.isLocalOnly) return await readViaVtysh(source, timeoutMs, signal)
+    const sockets = await findVtySockets(source.daemon, runDir, node)
+    // This machine's vtysh would not reach another node.
+    if (!sockets && !source.isLocalOnly && node === LOCAL_NODE)
+      return await readViaVtysh(source, timeoutMs, signal)
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
     const responses = await Promise.all(
       (sockets ?? []).map(async ({ path, pathspace }) => {
-        const response = await queryDaemon(path, source.command, deadline)
+        const response = await queryDaemon(node, path, source.command, deadline)
         if (response === undefined) return ''
         if (source.daemon === ALL_FRR_DAEMONS)
           return `${formatFrrDaemonHeader(join(pathspace, basename(path, '.vty')))}${response}\n`
@@ -60,8 +64,12 @@ interface VtySocket {
  * Finds a daemon's sockets: `ospfd.vty`, or `ospfd-1.vty` for multiple instances. Returns undefined if FRR's
  * run directory does not exist, and rejects if it cannot be read.
  */
-export async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket[] | undefined> {
-  const entries = await readdir(runDir, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
+export async function findVtySockets(
+  daemon: string,
+  runDir: string,
+  node: NodeAccess,
+): Promise<VtySocket[] | undefined> {
+  const entries = await node.listDirectory(runDir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined
     throw error
   })
@@ -70,11 +78,13 @@ export async function findVtySockets(daemon: string, runDir: string): Promise<Vt
     daemon === ALL_FRR_DAEMONS
       ? name.endsWith('.vty')
       : name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
-  const toSockets = (names: readonly string[], pathspace = ''): VtySocket[] =>
-    names.filter(isDaemonSocket).map((name) => ({ path: join(runDir, pathspace, name), pathspace }))
-  const sockets = toSockets(entries.map(({ name }) => name))
+  const toSockets = (files: readonly Dirent[], pathspace = ''): VtySocket[] =>
+    files
+      .filter(({ name }) => isDaemonSocket(name))
+      .map(({ name }) => ({ path: join(runDir, pathspace, name), pathspace }))
+  const sockets = toSockets(entries)
   for (const { name } of entries.filter((entry) => entry.isDirectory()))
-    sockets.push(...toSockets(await readdir(join(runDir, name)), name))
+    sockets.push(...toSockets(await node.listDirectory(join(runDir, name)), name))
   return sockets
 }
 
@@ -83,16 +93,21 @@ export async function findVtySockets(daemon: string, runDir: string): Promise<Vt
  * byte. `enable` comes first because some show commands (bfdd) need it. Returns undefined if nothing listens.
  * Rejects if the connection closes early or `signal` is aborted.
  */
-async function queryDaemon(path: string, command: string, signal: AbortSignal): Promise<string | undefined> {
-  const socket = connect(path)
+async function queryDaemon(
+  node: NodeAccess,
+  path: string,
+  command: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const socket = node.connect(path)
   const abort = () => socket.destroy(signal.reason as Error)
   // Ignore errors that occur after the response.
   socket.on('error', () => {})
   if (signal.aborted) abort()
   signal.addEventListener('abort', abort)
   try {
-    await sendCommand(socket, 'enable')
-    return await sendCommand(socket, command)
+    await sendCommand(socket, 'enable', node)
+    return await sendCommand(socket, command, node)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ECONNREFUSED' || code === 'ENOENT') return undefined
@@ -103,7 +118,8 @@ async function queryDaemon(path: string, command: string, signal: AbortSignal): 
   }
 }
 
-export function sendCommand(socket: Socket, command: string): Promise<string> {
+export function sendCommand(socket: Socket, command: string, node: NodeAccess): Promise<string> {
+  const { maxResponseBytes = MAX_OUTPUT_BYTES } = node
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let bytes = 0
@@ -112,7 +128,7 @@ export function sendCommand(socket: Socket, command: string): Promise<string> {
       chunks.push(chunk)
       bytes += chunk.length
       tail = Buffer.concat([tail, chunk.subarray(-4)]).subarray(-4)
-      if (bytes > MAX_OUTPUT_BYTES) finish(new Error(`the response exceeds ${MAX_OUTPUT_BYTES >> 20} MB`))
+      if (bytes > maxResponseBytes) finish(new Error(`the response exceeds ${maxResponseBytes >> 20} MB`))
       else if (tail.length === 4 && tail.readUIntBE(0, 3) === 0) finish()
     }
     const onClose = () => finish(new Error('the connection closed before the response was complete'))

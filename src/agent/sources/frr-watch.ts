@@ -1,7 +1,7 @@
-import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FrrStateWatch } from '../../tables/core/source-definitions.ts'
 import { FRR_RUN_DIR, findVtySockets, sendCommand } from './frr-vty.ts'
+import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
 
 /** With the debounce and the poll that follow, a change is reported within a second. */
 const INTERVAL_MS = 750
@@ -16,18 +16,25 @@ export class FrrDaemonWatch {
   private readonly spec: FrrStateWatch
   private readonly onChange: () => void
   private readonly runDir: string
+  private readonly node: NodeAccess
   private readonly watchedPaths = new Set<string>()
   private readonly abortController = new AbortController()
 
-  constructor(spec: FrrStateWatch, onChange: () => void, runDir = FRR_RUN_DIR) {
+  constructor(
+    spec: FrrStateWatch,
+    onChange: () => void,
+    runDir = FRR_RUN_DIR,
+    node: NodeAccess = LOCAL_NODE,
+  ) {
     this.spec = spec
     this.onChange = onChange
     this.runDir = runDir
+    this.node = node
   }
 
   ensureStarted(): void {
     // Errors are ignored, because the daemon's sources report them.
-    findVtySockets(this.spec.daemon, this.runDir).then(
+    findVtySockets(this.spec.daemon, this.runDir, this.node).then(
       (sockets = []) => {
         for (const { path } of sockets) if (!this.watchedPaths.has(path)) void this.watch(path)
       },
@@ -55,13 +62,13 @@ export class FrrDaemonWatch {
   /** Returns true if the daemon responded before the connection ended. */
   private async compareUntilClosed(path: string): Promise<boolean> {
     const { signal } = this.abortController
-    const socket = connect({ path, signal }).on('error', () => {})
+    const socket = this.node.connect(path, signal).on('error', () => {})
     const commands = [...this.spec.commands]
     let previous: string | undefined
     try {
-      await sendCommand(socket, 'enable')
+      await sendCommand(socket, 'enable', this.node)
       while (!socket.destroyed) {
-        const response = await sendCommand(socket, commands[0]!)
+        const response = await sendCommand(socket, commands[0]!, this.node)
         if (response.startsWith('%') && commands.length > 1) commands.shift()
         const current = response.match(this.spec.significant)?.join() ?? ''
         // The first response also counts, because earlier changes were missed.

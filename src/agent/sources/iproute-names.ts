@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { listDirectory, readFileIfExists } from '../../base/platform/files.ts'
+import { type NamespaceEntry, stayInNamespaces } from '../../base/platform/native/ffi.ts'
 import {
   BUILTIN_ROUTE_TABLES,
   IPROUTE_CONFIG_DIRS,
@@ -35,19 +36,19 @@ type IprouteNames = Record<'protocols' | 'tables', ReadonlyMap<number, string>>
  */
 export class IprouteNameCache {
   names: IprouteNames
-  private readonly root: string
+  private readonly readNames: () => IprouteNames
   private readAt = performance.now()
 
-  constructor(root = '/') {
-    this.root = root
-    this.names = readIprouteNames(root)
+  constructor(root = '/', enter: NamespaceEntry = stayInNamespaces) {
+    this.readNames = () => enter(() => readIprouteNames(root))
+    this.names = this.readNames()
   }
 
   /** Reads the files again if that is due. Returns true if a name has changed. */
   refresh(now = performance.now()): boolean {
     if (now - this.readAt < MAX_NAME_AGE_MS) return false
     const previous = this.names
-    this.names = readIprouteNames(this.root)
+    this.names = this.readNames()
     this.readAt = now
     return !isDeepStrictEqual(previous, this.names)
   }

@@ -1,7 +1,10 @@
 import { describeError, type Logger } from '../../base/platform/log.ts'
+import { type NamespaceEntry, stayInNamespaces } from '../../base/platform/native/ffi.ts'
 import {
   createInterfaceNameCache,
   type InterfaceNameCache,
+  NETLINK_NETFILTER,
+  NETLINK_ROUTE,
   type NetlinkListener,
   type NetlinkSocket,
   openNetlinkSocket,
@@ -19,7 +22,6 @@ const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
 ]
 
 /** The trigger `nftables` has a netlink protocol of its own. */
-const NETLINK_NETFILTER = 12
 const NFNLGRP_NFTABLES = 7
 
 const TRIGGER_NAMES: readonly string[] = [
@@ -71,6 +73,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
   private readonly listener: KernelEventListener
   private readonly log: Logger
   private readonly bufferBytes: number | undefined
+  private readonly enter: NamespaceEntry
   private sockets: NetlinkSocket[] = []
   private stopped = false
 
@@ -79,11 +82,13 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     listener: KernelEventListener,
     log: Logger,
     bufferBytes?: number,
+    enter: NamespaceEntry = stayInNamespaces,
   ) {
     this.triggers = triggers
     this.listener = listener
     this.log = log
     this.bufferBytes = bufferBytes
+    this.enter = enter
   }
 
   get isListening(): boolean {
@@ -92,7 +97,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
 
   async start(): Promise<void> {
     try {
-      const interfaces = await createInterfaceNameCache()
+      const interfaces = await createInterfaceNameCache(this.enter)
       for (const socket of SOCKET_GROUPS) {
         const names = Object.keys(socket).filter((name) => this.triggers.has(name))
         if (names.length === 0) continue
@@ -139,6 +144,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
         listener,
         this.bufferBytes,
         NETLINK_NETFILTER,
+        this.enter,
       )
       if (this.stopped) opened.close()
       else this.sockets.push(opened)
@@ -152,7 +158,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     groups: readonly number[],
     interfaces: InterfaceNameCache,
   ): Promise<NetlinkSocket> {
-    const iproute = new IprouteNameCache()
+    const iproute = new IprouteNameCache('/', this.enter)
     const getNames = () => {
       // The dumped routes and rules have the previous names, so events would no longer match them.
       if (iproute.refresh()) changed.add('link').add('rule')
@@ -196,6 +202,6 @@ export class NetlinkMonitor implements NetlinkEventQueue {
         if (lost.size > 0) this.listener.onMissed(lost)
       },
     }
-    return openNetlinkSocket(groups, listener, this.bufferBytes)
+    return openNetlinkSocket(groups, listener, this.bufferBytes, NETLINK_ROUTE, this.enter)
   }
 }

@@ -3,10 +3,16 @@ import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { findExecutable } from '../../base/platform/native/spawn.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
-import type { ExecSource, TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
-import { readBirdSource } from './bird-control.ts'
+import {
+  type ExecSource,
+  formatTableSource,
+  type TableSource,
+  type UnixHttpEndpoint,
+} from '../../tables/core/source-definitions.ts'
+import { BIRD_RUN_DIRS, readBirdSource } from './bird-control.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
-import { readVtySource } from './frr-vty.ts'
+import { FRR_RUN_DIR, readVtySource } from './frr-vty.ts'
+import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
 import { readProcFiles, readShortFile, readSysctls } from './sysctl.ts'
 import { appendTimeDaemonReply } from './time-daemon.ts'
 
@@ -32,12 +38,16 @@ async function readExecSource(
   source: ExecSource,
   timeoutMs: number,
   signal: AbortSignal,
+  node: NodeAccess,
 ): Promise<SourceReadResult> {
   const { requiresAnyOf, requiresProgram, mayNameTimeDaemon } = source
-  if (source.isNeeded?.() === false || requiresAnyOf?.every((path) => !readShortFile(path)))
+  if (
+    source.isNeeded?.() === false ||
+    (requiresAnyOf && !node.enter(() => requiresAnyOf.some(readShortFile)))
+  )
     return { kind: 'output', text: '' }
   if (requiresProgram && !findExecutable(requiresProgram, commandEnvironment())) return { kind: 'absent' }
-  const result = await execCommand(source, timeoutMs, signal)
+  const result = await execCommand(source, timeoutMs, signal, undefined, node)
   if (!mayNameTimeDaemon || result.kind !== 'output') return result
   return { kind: 'output', text: await appendTimeDaemonReply(result.text, signal) }
 }
@@ -47,12 +57,17 @@ export async function readTableSource(
   source: TableSource,
   timeoutMs: number,
   signal: AbortSignal,
+  node: NodeAccess = LOCAL_NODE,
 ): Promise<SourceReadResult> {
-  if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
-  if (source.kind === 'bird') return readBirdSource(source, timeoutMs, signal)
-  if (source.kind === 'sysctl')
-    return { kind: 'output', text: readSysctls(source.paths) + readProcFiles(source.files) }
-  if (source.kind === 'exec') return readExecSource(source, timeoutMs, signal)
-  if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
-  return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
+  if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal, FRR_RUN_DIR, node)
+  if (source.kind === 'bird') return readBirdSource(source, timeoutMs, signal, BIRD_RUN_DIRS, node)
+  if (source.kind === 'netlink') return execCommand(source, timeoutMs, signal, undefined, node)
+  if (source.kind === 'socket')
+    return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
+  try {
+    if (source.kind === 'exec') return await readExecSource(source, timeoutMs, signal, node)
+    return { kind: 'output', text: node.enter(() => readSysctls(source.paths) + readProcFiles(source.files)) }
+  } catch (error) {
+    return { kind: 'failed', message: `cannot read ${formatTableSource(source)}: ${errorMessage(error)}` }
+  }
 }

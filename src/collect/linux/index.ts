@@ -28,7 +28,7 @@ import { linuxLinkTable } from './link/link.ts'
 import { linuxLldpTable } from './link/lldp.ts'
 import { linuxPortTable } from './link/port.ts'
 import { linuxBfdTable } from './routing/bfd.ts'
-import { linuxBgpDetailsTable, linuxBgpPrefixesTable, linuxBgpTable } from './routing/bgp.ts'
+import { createLinuxBgpTable, linuxBgpDetailsTable, linuxBgpPrefixesTable } from './routing/bgp.ts'
 import { linuxBgpRangesTable } from './routing/bgp-ranges.ts'
 import { linuxEvpnTable } from './routing/evpn.ts'
 import { linuxIsisTable } from './routing/isis.ts'
@@ -36,11 +36,11 @@ import { linuxOspfTable } from './routing/ospf.ts'
 import { linuxRipTable } from './routing/rip.ts'
 import { createLinuxVrrpTable } from './routing/vrrp.ts'
 
-/** The tables that the agent collects, in the order of `tables`. */
-export const linuxTables: readonly LinuxTableDefinition[] = [
+/** Creates the tables of one node, in the order of `tables`. Some remember their previous poll. */
+export const createLinuxTables = (): LinuxTableDefinition[] => [
   ...[linuxLinkTable, linuxPortTable, linuxAddressTable, linuxRouteTable, linuxIpRuleTable],
   ...[linuxNeighborTable, linuxMacTable, linuxStpTable, linuxClagTable, linuxVlanTable, linuxVxlanTable],
-  ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
+  ...[linuxLldpTable, createLinuxBgpTable(), linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
   ...[linuxIsisTable, linuxRipTable, linuxBgpRangesTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
@@ -50,3 +50,6 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   linuxNeighborStateTable,
   ...[createLinuxCarrierTable(), createLinuxKernelLimitTable(), createLinuxConnectionLimitTable()],
 ]
+
+/** The tables that the agent collects. */
+export const linuxTables: readonly LinuxTableDefinition[] = createLinuxTables()

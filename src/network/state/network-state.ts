@@ -563,7 +563,7 @@ export class NetworkState {
 
   /** Like `explainUnknown`, for a caller that can do without the tables that a device does not provide. */
   explainStale(tables: readonly Table[], hostname: string): string | undefined {
-    const provided = this.isPolled(hostname) ? tables.filter((one) => this.provides([one], hostname)) : tables
+    const provided = tables.filter((one) => this.provides([one], hostname))
     return this.explainUnknown(provided, hostname)
   }
 
@@ -609,7 +609,7 @@ export class NetworkState {
 
 /** Returns what results depend on of a polled device's status. */
 export const describeDevice = ({ device, notProvided }: AgentRecord['info']): unknown[] =>
-  device ? [device.state, device.systemName, notProvided] : []
+  device ? [device.state, device.systemName, notProvided] : [...(notProvided ?? [])]
 
 /** Indexes the nodes by former name, and by the name that a device gives itself, unless others do too. */
 export function indexOtherNames(agents: SnapshotData['agents']): ReadonlyMap<string, string> {

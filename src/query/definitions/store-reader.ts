@@ -70,7 +70,7 @@ export interface AgentReportedInfo {
   readonly labels?: Readonly<Record<string, string>>
   /** Present if the node has no agent, and a poller reads it. */
   readonly device?: PollStatus
-  /** The names of the tables that this device does not provide. They are unknown, not empty. */
+  /** The names of the tables that a polled device or a lab's node lacks. They are unknown, not empty. */
   readonly notProvided?: readonly string[]
 }
 

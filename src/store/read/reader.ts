@@ -296,9 +296,10 @@ function parseDeviceInfo(
   reported: Record<string, unknown>,
 ): Pick<AgentReportedInfo, 'device' | 'notProvided'> {
   const device = reported.device === undefined ? undefined : pollStatusSchema.safeParse(reported.device).data
-  if (!device) return {}
   const names: unknown[] = Array.isArray(reported.notProvided) ? reported.notProvided : []
-  return { device, notProvided: names.filter((name) => typeof name === 'string') }
+  const notProvided = names.filter((name) => typeof name === 'string')
+  if (device) return { device, notProvided }
+  return notProvided.length > 0 ? { notProvided } : {}
 }
 
 /** Parses `<code> <limit> <since> <last>`, as written by lua/limits.lua. */

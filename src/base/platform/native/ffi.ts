@@ -21,6 +21,11 @@ export async function loadLibrary(name: string): Promise<Library> {
 
 export const loadLibc = () => loadLibrary('libc.so.6')
 
+/** Runs a synchronous call in other namespaces. Throws if they cannot be entered. */
+export type NamespaceEntry = <T>(call: () => T) => T
+
+export const stayInNamespaces: NamespaceEntry = (call) => call()
+
 /** Credentials of a unix socket peer, recorded by the kernel at connect time. */
 export interface PeerCredentials {
   readonly pid: number

@@ -1,9 +1,10 @@
-import { loadLibc, loadSocketCalls } from './ffi.ts'
+import { loadLibc, loadSocketCalls, type NamespaceEntry, stayInNamespaces } from './ffi.ts'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
-const AF_NETLINK = 16
-const NETLINK_ROUTE = 0
-const SOCK_RAW = 3
+export const AF_NETLINK = 16
+export const NETLINK_ROUTE = 0
+export const NETLINK_NETFILTER = 12
+export const SOCK_RAW = 3
 const SO_RCVBUF = 8
 const SO_RCVBUFFORCE = 33
 const MSG_TRUNC = 0x20
@@ -49,13 +50,17 @@ export async function openNetlinkSocket(
   listener: NetlinkListener,
   receiveBufferBytes = DEFAULT_RECEIVE_BUFFER_BYTES,
   protocol = NETLINK_ROUTE,
+  enter: NamespaceEntry = stayInNamespaces,
 ): Promise<NetlinkSocket> {
   const { ffi, libc, open, setOption } = await loadSocketCalls()
   const bind = libc.func('int bind(int fd, const void *address, uint32_t length)')
   const receive = libc.func('long recv(int fd, void *buffer, size_t length, int flags)')
   const close = libc.func('int close(int fd)')
-  const fd = open(AF_NETLINK, SOCK_RAW, protocol)
-  if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
+  const fd = enter(() => {
+    const opened = open(AF_NETLINK, SOCK_RAW, protocol)
+    if (opened < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
+    return opened
+  })
   const size = new Int32Array([receiveBufferBytes])
   // SO_RCVBUFFORCE needs CAP_NET_ADMIN; otherwise the system-wide maximum applies.
   if (!setOption(fd, SO_RCVBUFFORCE, size)) setOption(fd, SO_RCVBUF, size)
@@ -118,7 +123,9 @@ export interface InterfaceNameCache {
 }
 
 /** Rejects if libc cannot be loaded. */
-export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
+export async function createInterfaceNameCache(
+  enter: NamespaceEntry = stayInNamespaces,
+): Promise<InterfaceNameCache> {
   const indexToName = (await loadLibc()).func('void *if_indextoname(uint32_t index, void *name)')
   const cache = new Map<number, string>()
   const buffer = Buffer.alloc(16)
@@ -127,7 +134,7 @@ export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
     lookUp: (index) => {
       const cached = cache.get(index)
       if (cached !== undefined) return cached
-      if (indexToName(index, buffer) === null) return undefined
+      if (enter(() => indexToName(index, buffer)) === null) return undefined
       const name = buffer.toString('utf8', 0, buffer.indexOf(0))
       cache.set(index, name)
       return name

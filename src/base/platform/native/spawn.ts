@@ -5,7 +5,7 @@ import { constants as system } from 'node:os'
 import { join } from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
 import { succeeds } from '../../attempt.ts'
-import { loadKoffi, loadLibc } from './ffi.ts'
+import { loadKoffi, loadLibc, type NamespaceEntry, stayInNamespaces } from './ffi.ts'
 
 /** From the libc headers; identical on x86-64 and arm64. */
 const POSIX_SPAWN_SETSIGDEF = 0x04
@@ -40,11 +40,14 @@ export interface SpawnedProcess {
 export async function spawnProcess(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
+  enter: NamespaceEntry = stayInNamespaces,
 ): Promise<SpawnedProcess | undefined> {
   spawnerPromise ??= loadSpawner()
   const spawner = await spawnerPromise
-  const path = findExecutable(argv[0] ?? '', env)
-  return path === undefined ? undefined : spawner(path, argv, env)
+  return enter(() => {
+    const path = findExecutable(argv[0] ?? '', env)
+    return path === undefined ? undefined : spawner(path, argv, env)
+  })
 }
 
 /** Searches the PATH of `env`, like which(1). */

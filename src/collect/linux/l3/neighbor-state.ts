@@ -12,20 +12,36 @@ const MAX_GATEWAYS = 50_000
 /** After this long without another attempt, a gateway's failure says nothing about the present. */
 const FAILURE_MEMORY_MS = 600_000
 
-/** Every scanned address has a failed entry, so only those of gateways are reported. */
-const gateways = new Set<string>()
+/** What the tables of one node's routes and neighbors tell the table of neighbor states. */
+export class GatewayMemory {
+  /** Every scanned address has a failed entry, so only those of gateways are reported. */
+  readonly gateways = new Set<string>()
+  /** By `<address> <interface>`. The kernel may remove a failed entry before the next poll. */
+  readonly failures = new Map<string, { readonly row: Row; readonly at: number }>()
+}
+
+let memory = new GatewayMemory()
+
+/** Runs a parser for another node than the local one. Parsers are synchronous, so calls cannot interleave. */
+export function withGatewayMemory<T>(other: GatewayMemory, parse: () => T): T {
+  const outer = memory
+  memory = other
+  try {
+    return parse()
+  } finally {
+    memory = outer
+  }
+}
 
 /** Call it for the gateway of each route that is read. */
 export function noteGateway(ip: string): void {
-  if (gateways.size >= MAX_GATEWAYS) gateways.clear()
-  gateways.add(ip)
+  if (memory.gateways.size >= MAX_GATEWAYS) memory.gateways.clear()
+  memory.gateways.add(ip)
 }
-
-/** By `<address> <interface>`. The kernel may remove a failed entry before the next poll. */
-const failures = new Map<string, { readonly row: Row; readonly at: number }>()
 
 /** Call it for each neighbor entry that is read. */
 export function noteNeighborState(ipAddress: string, name: string, states: readonly string[]): void {
+  const { gateways, failures } = memory
   if (!gateways.has(ipAddress) || states.includes('INCOMPLETE')) return
   const key = `${ipAddress} ${name}`
   const row = { ipAddress, interface: name, state: 'failed' }
@@ -39,6 +55,7 @@ const source = defineExecSource('ip -j neigh show nud failed nud incomplete nud 
 export const linuxNeighborStateTable = defineLinuxTable(neighborStateTable, {
   sources: [source],
   parse([output]) {
+    const { gateways, failures } = memory
     const rows = parseJsonObjects(output ?? '[]', source, ['dst', 'dev']).map((item) => ({
       ipAddress: getString(item, 'dst')!,
       interface: getString(item, 'dev')!,

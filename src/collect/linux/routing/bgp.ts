@@ -18,7 +18,7 @@ import {
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectValuedEntries, getString } from '../core/json-getters.ts'
-import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
+import { type ChangeAges, defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import {
   birdDetailsSource,
   birdSessionsSource,
@@ -310,7 +310,6 @@ function createSessionDater(): (outputs: readonly (string | undefined)[]) => Cha
 
 export const linuxBgpTable = defineLinuxTable(bgpTable, {
   sources: [bgpSummarySource, failedSource, birdSessionsSource],
-  dateChanges: createSessionDater(),
   parse: ([output, failed, bird]) => {
     const findReason = parseFailureReasons(failed)
     const sessions = parseSessions(output).map(({ pfxRx, prefixes, uptimeMs, ...session }) => ({
@@ -320,3 +319,8 @@ export const linuxBgpTable = defineLinuxTable(bgpTable, {
     return [...sessions, ...parseBirdSessions(bird)]
   },
 })
+
+/** Adds the dates of changes, for which each definition remembers the sessions of its previous poll. */
+export function createLinuxBgpTable(): LinuxTableDefinition {
+  return { ...linuxBgpTable, dateChanges: createSessionDater() }
+}
