@@ -11,8 +11,8 @@ import { ADDRESSES } from './random-rulesets.ts'
 export const COLLECTED_TABLES =
   'link address route neighbor neighbor-state mac rule forwarding filter ruleset'.split(' ')
 const COLLECT_SCRIPT = `
-const { SnapshotCollector } = await import(${JSON.stringify(join(import.meta.dirname, '../../lab/random/live/collector.ts'))})
-console.log(JSON.stringify((await new SnapshotCollector().collect(${JSON.stringify(COLLECTED_TABLES)})).rows))`
+const { collectTables } = await import(${JSON.stringify(join(import.meta.dirname, '../../lab/random/live/collector.ts'))})
+console.log(JSON.stringify((await collectTables(${JSON.stringify(COLLECTED_TABLES)})).rows))`
 const SETTINGS = `ip link set lo up; cd /proc/sys/net; echo 0 0 >ipv4/ping_group_range
 echo 0 >ipv6/conf/default/accept_dad; echo 1 >ipv4/ip_forward; echo 1 >ipv6/conf/all/forwarding`
 

@@ -3,10 +3,8 @@
 import { globSync, writeFileSync } from 'node:fs'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
 import { errorMessage } from '../../../src/base/platform/log.ts'
-import { SnapshotCollector, type TableSelection } from './collector.ts'
+import { collectTables, type TableSelection } from './collector.ts'
 import { HASH_SEED_PATH, listenForProbes, listUnanswered } from './prober.ts'
-
-const collector = new SnapshotCollector()
 
 async function read(script: string): Promise<string> {
   const result = await execCommand({ argv: ['sh', '-c', script] }, 60_000, new AbortController().signal)
@@ -17,7 +15,7 @@ async function read(script: string): Promise<string> {
 const operations = {
   read,
   probe: listUnanswered,
-  collect: (selection: TableSelection) => collector.collect(selection),
+  collect: (selection: TableSelection) => collectTables(selection),
   setHashSeed: async (seed: number) => writeFileSync(HASH_SEED_PATH, String(seed)),
   /** Forgets neighbors, MAC addresses and path MTUs, as the kernel would within minutes. */
   async flushCaches(_: null): Promise<void> {

@@ -1,9 +1,9 @@
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { splitPayloadLines } from '../../../src/base/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
+import type { Collection } from '../../../src/watch/nodes/snapshot-collector.ts'
 import type { AgentReport, Change, ChangeEffect, NetworkState, Probe, Trial } from '../recording.ts'
 import { classifyChange } from '../score/packets.ts'
-import type { Collection } from './collector.ts'
 import type { LiveNetwork } from './live-network.ts'
 
 /** Records one trial: what each agent would send, and what the packets did. */

@@ -1,0 +1,116 @@
+import { readSync, writeSync } from 'node:fs'
+
+/** From the Linux headers. */
+const HEADER_BYTES = 16
+const NLM_F_REQUEST = 0x1
+const NLM_F_MULTI = 0x2
+const NLM_F_DUMP_INTR = 0x10
+const NLM_F_DUMP = 0x300
+const NLMSG_ERROR = 2
+const NLMSG_DONE = 3
+const NLA_TYPE_MASK = 0x3fff
+const RTM_GETLINK = 18
+const RTM_GETNSID = 90
+const IFINFOMSG_BYTES = 16
+const IFLA = { name: 3, mtu: 4, link: 5, master: 10, linkInfo: 18, linkNamespace: 37 }
+const IFLA_INFO_KIND = 1
+const NETNSA_NSID = 1
+const NETNSA_FD = 3
+const NFT_MSG_GETTABLE = (10 << 8) | 1
+/** A dump that a change interrupts may lack entries. */
+const MAX_DUMP_ATTEMPTS = 5
+
+const buffer = Buffer.alloc(64 << 10)
+
+/** An interface, with what it takes to find the other end of a veth pair. */
+export interface KernelLink {
+  readonly index: number
+  readonly name: string
+  /** Such as `veth`. Undefined for a physical interface. */
+  readonly kind: string | undefined
+  readonly mtu: number | undefined
+  readonly masterIndex: number | undefined
+  readonly peerIndex: number | undefined
+  /** The number by which this namespace knows that of the peer. Undefined if they are the same. */
+  readonly peerNamespaceId: number | undefined
+}
+
+/** @param fd an rtnetlink socket */
+export function requestLinks(fd: number): KernelLink[] {
+  return request(fd, RTM_GETLINK, NLM_F_DUMP, Buffer.alloc(IFINFOMSG_BYTES)).map((message) => {
+    const attributes = parseAttributes(message.subarray(IFINFOMSG_BYTES))
+    const getNumber = (type: number) => attributes.get(type)?.readInt32LE()
+    return {
+      index: message.readInt32LE(4),
+      name: toText(attributes.get(IFLA.name)) ?? '',
+      kind: toText(parseAttributes(attributes.get(IFLA.linkInfo)).get(IFLA_INFO_KIND)),
+      mtu: getNumber(IFLA.mtu),
+      masterIndex: getNumber(IFLA.master),
+      peerIndex: getNumber(IFLA.link),
+      peerNamespaceId: getNumber(IFLA.linkNamespace),
+    }
+  })
+}
+
+/** Returns the number by which the socket's namespace knows another, or -1. It assigns none. */
+export function requestNamespaceId(fd: number, namespaceFd: number): number {
+  const body = Buffer.alloc(12)
+  body.writeUInt16LE(8, 4)
+  body.writeUInt16LE(NETNSA_FD, 6)
+  body.writeUInt32LE(namespaceFd, 8)
+  const [reply] = request(fd, RTM_GETNSID, 0, body)
+  return parseAttributes(reply?.subarray(4)).get(NETNSA_NSID)?.readInt32LE() ?? -1
+}
+
+/** @param fd a netfilter socket */
+export function countNftablesTables(fd: number): number {
+  return request(fd, NFT_MSG_GETTABLE, NLM_F_DUMP, Buffer.alloc(4)).length
+}
+
+/** Returns the bodies of the replies. The kernel produces them during these calls, so nothing waits. */
+function request(fd: number, type: number, flags: number, body: Buffer): Buffer[] {
+  const header = Buffer.alloc(HEADER_BYTES)
+  header.writeUInt32LE(HEADER_BYTES + body.length)
+  header.writeUInt16LE(type, 4)
+  header.writeUInt16LE(NLM_F_REQUEST | flags, 6)
+  for (let attempt = 0; attempt < MAX_DUMP_ATTEMPTS; attempt++) {
+    writeSync(fd, Buffer.concat([header, body]))
+    const { bodies, wasInterrupted } = readReplies(fd)
+    if (!wasInterrupted) return bodies
+  }
+  throw new Error('the interfaces changed during every attempt to list them')
+}
+
+function readReplies(fd: number): { bodies: Buffer[]; wasInterrupted: boolean } {
+  const bodies: Buffer[] = []
+  let wasInterrupted = false
+  for (;;) {
+    let rest = Buffer.from(buffer.subarray(0, readSync(fd, buffer)))
+    while (rest.length >= HEADER_BYTES) {
+      const length = rest.readUInt32LE()
+      const type = rest.readUInt16LE(4)
+      const flags = rest.readUInt16LE(6)
+      const body = rest.subarray(HEADER_BYTES, length)
+      const isEnd = type === NLMSG_ERROR || type === NLMSG_DONE
+      if (isEnd && body.readInt32LE() < 0)
+        throw new Error(`a netlink request failed (errno ${-body.readInt32LE()})`)
+      wasInterrupted ||= (flags & NLM_F_DUMP_INTR) !== 0
+      if (!isEnd) bodies.push(body)
+      if (isEnd || (flags & NLM_F_MULTI) === 0) return { bodies, wasInterrupted }
+      rest = rest.subarray(align(length))
+    }
+  }
+}
+
+function parseAttributes(bytes: Buffer = Buffer.alloc(0)): Map<number, Buffer> {
+  const attributes = new Map<number, Buffer>()
+  for (let at = 0; at + 4 <= bytes.length; ) {
+    const length = Math.max(4, bytes.readUInt16LE(at))
+    attributes.set(bytes.readUInt16LE(at + 2) & NLA_TYPE_MASK, bytes.subarray(at + 4, at + length))
+    at += align(length)
+  }
+  return attributes
+}
+
+const align = (length: number): number => (length + 3) & ~3
+const toText = (bytes: Buffer | undefined) => bytes?.toString('utf8', 0, bytes.indexOf(0))
