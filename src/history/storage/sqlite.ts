@@ -25,8 +25,10 @@ export class SqliteDatabase {
       this.database.exec('pragma cache_size = -8000')
       if (readOnly) this.database.exec('pragma query_only = 1')
       else {
+        // Setting auto_vacuum writes to the file, which would keep it from opening on a full disk.
+        if (isNew) this.database.exec(`pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental`)
         this.database.exec(
-          `pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
+          `pragma journal_mode = wal; pragma synchronous = normal;
            pragma journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}`,
         )
         if (isNew)
