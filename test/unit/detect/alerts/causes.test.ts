@@ -90,7 +90,9 @@ test('in a large network, the search reads the other nodes only if the failing o
     return network
   }
   const { change, pages } = await simulateCluster(create())
-  const names = Object.getOwnPropertyNames(HistoryDb.prototype).filter((name) => /^(read|open)/.test(name))
+  const names = Object.getOwnPropertyNames(HistoryDb.prototype).filter((name) =>
+    /^(read|open|has)/.test(name),
+  )
   const spies = names.map((name) => vi.spyOn(HistoryDb.prototype, name))
   onTestFinished(() => void vi.restoreAllMocks())
   const hasReadOthers = () => spies.some(({ mock }) => mock.calls.some(([host]) => host === 'other7'))
