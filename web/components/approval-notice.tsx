@@ -10,7 +10,7 @@ const POLL_INTERVAL_MS = 10_000
 /** Leads to the nodes that wait for approval, if any do. The history has no requests. */
 export function ApprovalNotice() {
   const { around } = useLocation()
-  const url = around === undefined ? `${toRestPath('nodes')}?pending=true&count=true` : undefined
+  const url = around === undefined ? `${toRestPath('node-summary')}?pending=true&count=true` : undefined
   const { data, error } = useQuery<{ count: number }>(url, POLL_INTERVAL_MS, false)
   if (error || !data?.count) return null
   return (

@@ -55,7 +55,7 @@ export const QUERIES_BY_GUIDE: Readonly<Record<string, string>> = {
   'guides/thresholds': 'tca',
   'guides/trace': 'trace trace-history',
   'guides/tunnels': 'tunnels wireguard check-tunnels',
-  'operations/agents': 'agents nodes',
+  'operations/agents': 'agents node-summary',
   'operations/audit': 'audit',
   'operations/retention': 'past retention',
 }

@@ -48,7 +48,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['isis', { minChars: 2 }],
   ['junit', { minChars: 2 }],
   ['labels', { minChars: 2 }],
-  ['nodes', { minChars: 3, after: /\bshow$/ }],
+  ['node-summary', { minChars: 5 }],
   ['outages', { minChars: 2 }],
   ['mcp', { minChars: 3 }],
   ['mlag', { minChars: 2, after: /\bshow$/ }],

@@ -1,4 +1,4 @@
-/* The JSON result of `show nodes`. Times are in epoch seconds. */
+/* The JSON result of `show node-summary`. Times are in epoch seconds. */
 
 import type { Labels } from '../../base/text/net/labels.ts'
 import type { DeviceState } from '../../poller/definitions/device-state.ts'

@@ -19,8 +19,8 @@ export const builtinQueries = withNames({
     usage: 'show agents [around <text-time>] [count] [json]',
     summary: 'Show agents and their heartbeat status',
   },
-  nodes: {
-    usage: 'show nodes [pending] [around <text-time>] [count] [json]',
+  'node-summary': {
+    usage: 'show node-summary [pending] [around <text-time>] [count] [json]',
     summary:
       'Show all nodes with their addresses, platform and labels; pending shows those that await approval',
   },

@@ -55,46 +55,50 @@ const UNREPORTED = {
   lastChanged: null,
 }
 
-/** Handles `show nodes`: the agents, the polled devices, and the hosts that wait for approval. */
-export const nodesHandler = defineQuery(builtinQueries.nodes, NODES_SCHEMA, async (params, sources, at) => {
-  const { store } = sources
-  const isPendingOnly = params.args.pending === true
-  const isSelected = createHostFilter(params)
-  const requests = (await store.asking(isSelected)).filter(({ asked }) => at - asked < PENDING_AGENT_TTL_MS)
-  const requesters = new Set(requests.map(({ hostname }) => hostname))
-  const matches = (hostname: string) => (isPendingOnly ? requesters.has(hostname) : isSelected(hostname))
-  const [agents, health, devices] = await Promise.all([
-    store.agents(matches),
-    store.health(),
-    // The settings have no history.
-    params.args.around === true ? [] : sources.devices(),
-  ])
-  const missing = new MissingRowTracker()
-  const reporters = await readReporters(store, agents, health, at, missing.record)
-  const byHost = new Map(reporters.map((node) => [node.hostname, node]))
-  for (const device of devices)
-    if (matches(device.name) && !byHost.has(device.name))
-      byHost.set(device.name, describeUnpolledDevice(device, health, at))
-  for (const request of requests)
-    byHost.set(request.hostname, addRequest(byHost.get(request.hostname), request))
-  const nodes = [...byHost.values()].sort((a, b) => naturalCompare(a.hostname, b.hostname))
-  const warnings = [
-    ...buildReplicaWarnings(health, at, isSelected),
-    ...(nodes.length === 0 && !isPendingOnly ? buildUnknownHostWarnings([], params.hostname, health) : []),
-    ...buildExcludedRowWarnings(agents),
-    ...buildIgnoredConfigWarnings(agents),
-    ...missing.warnings,
-  ]
-  const table = {
-    name: NODES_SCHEMA.name,
-    count: nodes.length,
-    isTruncated: missing.isTruncated,
-    headers: toHeaders(NODES_SCHEMA.columns),
-    cells: () => nodes.map(formatCells),
-    records: () => nodes.map((node) => ({ ...node })),
-  }
-  return renderResultTable(table, params, warnings, { health, at })
-})
+/** Handles `show node-summary`: the agents, the polled devices, and the hosts that wait for approval. */
+export const nodesHandler = defineQuery(
+  builtinQueries['node-summary'],
+  NODES_SCHEMA,
+  async (params, sources, at) => {
+    const { store } = sources
+    const isPendingOnly = params.args.pending === true
+    const isSelected = createHostFilter(params)
+    const requests = (await store.asking(isSelected)).filter(({ asked }) => at - asked < PENDING_AGENT_TTL_MS)
+    const requesters = new Set(requests.map(({ hostname }) => hostname))
+    const matches = (hostname: string) => (isPendingOnly ? requesters.has(hostname) : isSelected(hostname))
+    const [agents, health, devices] = await Promise.all([
+      store.agents(matches),
+      store.health(),
+      // The settings have no history.
+      params.args.around === true ? [] : sources.devices(),
+    ])
+    const missing = new MissingRowTracker()
+    const reporters = await readReporters(store, agents, health, at, missing.record)
+    const byHost = new Map(reporters.map((node) => [node.hostname, node]))
+    for (const device of devices)
+      if (matches(device.name) && !byHost.has(device.name))
+        byHost.set(device.name, describeUnpolledDevice(device, health, at))
+    for (const request of requests)
+      byHost.set(request.hostname, addRequest(byHost.get(request.hostname), request))
+    const nodes = [...byHost.values()].sort((a, b) => naturalCompare(a.hostname, b.hostname))
+    const warnings = [
+      ...buildReplicaWarnings(health, at, isSelected),
+      ...(nodes.length === 0 && !isPendingOnly ? buildUnknownHostWarnings([], params.hostname, health) : []),
+      ...buildExcludedRowWarnings(agents),
+      ...buildIgnoredConfigWarnings(agents),
+      ...missing.warnings,
+    ]
+    const table = {
+      name: NODES_SCHEMA.name,
+      count: nodes.length,
+      isTruncated: missing.isTruncated,
+      headers: toHeaders(NODES_SCHEMA.columns),
+      cells: () => nodes.map(formatCells),
+      records: () => nodes.map((node) => ({ ...node })),
+    }
+    return renderResultTable(table, params, warnings, { health, at })
+  },
+)
 
 function formatCells({ hostname, status, addresses, model, os, labels, problems }: NodeRecord): string[] {
   return [

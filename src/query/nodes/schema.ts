@@ -13,7 +13,7 @@ import { AGENTS_SCHEMA } from '../show/agents.ts'
 const { labels, device, ntpSync, sysUptime, agentUptime, lastChanged } = AGENTS_SCHEMA.fields
 
 export const NODES_SCHEMA = {
-  name: 'nodes',
+  name: 'node-summary',
   columns: defineColumns({
     hostname: 'Hostname',
     status: 'Status',

@@ -61,7 +61,7 @@ import { traceHistoryHandler } from '../trace/history/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
-  nodes: nodesHandler,
+  'node-summary': nodesHandler,
   devices: devicesHandler,
   'device-candidates': deviceCandidatesHandler,
   labels: labelsHandler,

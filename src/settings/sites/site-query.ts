@@ -13,7 +13,16 @@ export const isSiteSelection = (text: string): boolean =>
 
 /** The others describe one cluster's paths, files or operators, or have no rows that could be merged. */
 const BUILTIN_SITE_QUERIES: readonly (keyof typeof builtinQueries)[] = [
-  ...(['agents', 'nodes', 'devices', 'device-candidates', 'labels', 'alerts', 'outages', 'resolve'] as const),
+  ...([
+    'agents',
+    'node-summary',
+    'devices',
+    'device-candidates',
+    'labels',
+    'alerts',
+    'outages',
+    'resolve',
+  ] as const),
   ...(['changes', 'key-changes', 'events', 'mac-history', 'address-history'] as const),
   ...(['notifications', 'silences', 'validation', 'validation-history', 'tca'] as const),
   ...(['interface-stats', 'interface-utilization', 'ethtool-stats', 'resource-util', 'dom'] as const),

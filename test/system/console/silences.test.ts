@@ -62,7 +62,7 @@ it('approves a new node from the list, silences it in one click, and undoes that
   await form.getByRole('button', { name: 'Approve edge07' }).click()
   await page.getByRole('link', { name: 'edge07' }).click()
   await page.getByText('10.0.0.17').waitFor()
-  expect(await netq('show nodes')).toMatch(/^edge07 +Fresh +10.0.0.17 +-/m)
+  expect(await netq('show node-summary')).toMatch(/^edge07 +Fresh +10.0.0.17 +-/m)
 
   const listSilences = async () => JSON.parse(await netq('edge07 show silences json')).silences
   await page.getByRole('button', { name: 'Silence for 1 hour' }).click()

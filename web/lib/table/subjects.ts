@@ -4,7 +4,7 @@ import { humanizeField } from './labels.ts'
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Nodes: [
     'agents',
-    'nodes',
+    'node-summary',
     'devices',
     'device-candidates',
     'labels',

@@ -31,7 +31,7 @@ export function NodePage() {
 function Node({ name }: { readonly name: string }) {
   const { nodes, alerts, evidence } = useNodes({ hostname: name }, POLL_INTERVAL_MS)
   // The parameter is a pattern, but the page is about one host.
-  const record = nodes.data?.nodes.find(({ hostname }) => hostname === normalizeHostname(name))
+  const record = nodes.data?.['node-summary'].find(({ hostname }) => hostname === normalizeHostname(name))
   // A neighbor may have a name that is not a valid hostname, and so not a valid parameter.
   const isAgentless = nodes.data ? !record : nodes.error?.code === 'bad-parameter'
   const topology = useTopology(useLocation().around, isAgentless ? '' : name)

@@ -37,7 +37,7 @@ export function NodesPage() {
   const { administers } = useSession()
   const { nodes, alerts, evidence } = useNodes({}, POLL_INTERVAL_MS)
   const [approval, setApproval] = useState<AdminAction>()
-  const records = nodes.data?.nodes
+  const records = nodes.data?.['node-summary']
   // Cabling rarely changes a role, so the topology is read once for each number of nodes.
   const lacksRoles = records?.some(({ role }) => role === null)
   const topology = useFetch<FullTopology>(

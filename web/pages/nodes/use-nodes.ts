@@ -8,13 +8,13 @@ import { useNodeQuery } from '../node/use-node-query.ts'
 import { type Evidence, omitsNodes } from './node-health.ts'
 
 interface NodesResponse extends ApiResponse {
-  readonly nodes: readonly NodeRecord[]
+  readonly 'node-summary': readonly NodeRecord[]
 }
 
 /** Polls the nodes and the alerts, or reads them for the selected time. */
 export function useNodes(params: UrlParams, intervalMs: number) {
   const { around } = useLocation()
-  const nodes = useNodeQuery('nodes', params, intervalMs) as PollState<NodesResponse>
+  const nodes = useNodeQuery('node-summary', params, intervalMs) as PollState<NodesResponse>
   const alerts = useAlerts()
   const getEvidence = (): Evidence => {
     if (isOutdated(nodes)) return 'stale'

@@ -162,3 +162,8 @@ it('every alias stands for a keyword of its command', () => {
       expect([...keywords, ...prefixes.flatMap((prefix) => prefix.split(' '))]).toContain(word)
   }
 })
+
+it.each(['show node', 'show nodes', 'leaf01 show nodes json', 'list nodes'])(
+  '%s lists the agents, as in release 0.4.0',
+  (line) => expect(toRequest(line)).toMatchObject({ body: { question: 'agents' } }),
+)

@@ -20,8 +20,8 @@ const toRequest = (hostname, asked = NOW - SECOND) => ({
 })
 
 async function listNodes(reader, args = {}) {
-  const reply = await show({ question: 'nodes', args: { json: true, ...args } }, reader, NOW)
-  return Object.fromEntries(JSON.parse(reply.body).nodes.map((node) => [node.hostname, node]))
+  const reply = await show({ question: 'node-summary', args: { json: true, ...args } }, reader, NOW)
+  return Object.fromEntries(JSON.parse(reply.body)['node-summary'].map((node) => [node.hostname, node]))
 }
 
 test('a router has its management and loopback addresses, and a server its others too', async () => {
@@ -89,6 +89,6 @@ test('the text has a line for each node', async () => {
     inventory: [stored('leaf01', { switch: 'SN2410', os: 'Cumulus Linux' })],
     os: [stored('leaf01', { name: 'Cumulus Linux', version: '5.9' })],
   })
-  const { body } = await show({ question: 'nodes', args: {} }, reader, NOW)
+  const { body } = await show({ question: 'node-summary', args: {} }, reader, NOW)
   expect(body).toMatch(/^leaf01 +Rotten +10.0.0.11 +SN2410 +Cumulus Linux 5.9 +role=leaf +Not reporting$/m)
 })
