@@ -81,7 +81,7 @@ export class LabWatcher {
       if (this.lab) this.refs = await this.options.listNodes()
     } catch (error) {
       this.log.warn(`cannot list the lab's nodes: ${describeError(error)}`)
-      // The process ID of a node that has stopped since may belong to anything.
+      // The process ID of a node that has stopped may since have been reused.
       this.refs = this.refs.filter((ref) => this.lab?.isOpen(ref))
     }
     const { lab } = this

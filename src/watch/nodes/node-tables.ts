@@ -1,5 +1,7 @@
-import { readdirSync } from 'node:fs'
+import { commandEnvironment } from '../../agent/sources/exec.ts'
 import { readShortFile } from '../../agent/sources/sysctl.ts'
+import { listDirectory } from '../../base/platform/files.ts'
+import { findExecutable } from '../../base/platform/native/spawn.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import { linuxContainerdTable } from '../../collect/linux/host/containerd.ts'
 import { linuxDockerTables } from '../../collect/linux/host/docker.ts'
@@ -43,8 +45,12 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
   const memory = new GatewayMemory()
   const conditions = listScriptConditions(options)
   const addCondition = (source: TableSource): TableSource => {
-    const isNeeded = source.kind === 'exec' && conditions.get(source.scriptName ?? '')
-    return isNeeded ? { ...source, isNeeded } : source
+    if (source.kind !== 'exec') return source
+    const { scriptName = '', requiresProgram } = source
+    const isNeeded = conditions.get(scriptName)
+    // A program that is first missed after an empty output would count as removed.
+    const isInstalled = !requiresProgram || findExecutable(requiresProgram, commandEnvironment())
+    return isNeeded && isInstalled ? { ...source, isNeeded } : source
   }
   const adapt = (table: LinuxTableDefinition): LinuxTableDefinition => {
     const { name, incremental } = table
@@ -100,7 +106,7 @@ function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions)
     !isBridge && access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
   const hasUserspaceStp = () =>
     access.enter(() =>
-      readdirSync('/sys/class/net').some(
+      listDirectory('/sys/class/net').some(
         (name) => readShortFile(`/sys/class/net/${name}/bridge/stp_state`) === '2',
       ),
     )

@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest'
+import { createNodeTables } from '../../../../src/watch/nodes/node-tables.ts'
+
+function createTables(kinds: readonly string[] = []) {
+  const links = kinds.map((kind, index) => ({ index, kind, name: `link${index}` }))
+  const tables = createNodeTables({
+    isBridge: false,
+    namespace: { listLinks: () => links, mayUseNftables: () => false },
+    access: { enter: () => false, hasTableNames: () => false },
+    listCables: () => [],
+    createFilter: () => (_, rows) => rows,
+  })
+  return new Map(tables.map((table) => [table.name, table]))
+}
+
+function listStartedScripts(kinds: readonly string[]): string[] {
+  const sources = [...createTables(kinds).values()].flatMap((table) => table.sources)
+  const started = sources.filter(
+    (one) => one.scriptName && !one.requiresProgram && one.isNeeded?.() !== false,
+  )
+  return [...new Set(started.map(({ scriptName }) => scriptName))].sort()
+}
+
+it('starts a script only on a node that has its subject', () => {
+  const always = ['keepalived', 'nexthops', 'tc filters']
+  expect(listStartedScripts(['veth'])).toEqual(always)
+  expect(listStartedScripts(['vxlan'])).toEqual(
+    [...always, 'flood lists', 'router MACs', 'vlan tunnels'].sort(),
+  )
+})
+
+it("does not report one node's failed gateway on another", () => {
+  const [first, second] = [createTables(), createTables()]
+  first
+    .get('route')
+    .parse([JSON.stringify([{ dst: 'default', gateway: '10.0.0.1', dev: 'eth1' }]), '[]', '[]'])
+  first.get('neighbor').parse([JSON.stringify([{ dst: '10.0.0.1', dev: 'eth1', state: ['FAILED'] }]), '[]'])
+  expect(first.get('neighbor-state').parse(['[]'])).toMatchObject([
+    { ipAddress: '10.0.0.1', state: 'failed' },
+  ])
+  expect(second.get('neighbor-state').parse(['[]'])).toEqual([])
+})
