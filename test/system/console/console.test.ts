@@ -215,7 +215,6 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
   consoles.startAgent('leaf01', linkTable, names.map(toInterfaceRow))
   const [server] = consoles.cluster.servers as [LabServer]
-  // The page fetches only once.
   await until('the server has them', async () =>
     (await consoles.cluster.netq(server.name, 'leaf01', 'show', 'interfaces', 'count')).out.endsWith(': 3\n'),
   )
@@ -259,6 +258,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   await page.getByRole('button', { name: 'Time: Live' }).click()
   await page.getByLabel('Time', { exact: true }).fill('5m')
   await page.keyboard.press('Enter')
+  await page.getByRole('button', { name: 'Time: Past' }).waitFor()
   // netq-history is not running in this cluster.
   await page
     .getByText(/^This server has no history/)
