@@ -1,4 +1,5 @@
 import { readSync, writeSync } from 'node:fs'
+import { createSystemError } from './system-calls.ts'
 
 /** From the Linux headers. */
 const HEADER_BYTES = 16
@@ -92,8 +93,7 @@ function readReplies(fd: number): { bodies: Buffer[]; wasInterrupted: boolean } 
       const flags = rest.readUInt16LE(6)
       const body = rest.subarray(HEADER_BYTES, length)
       const isEnd = type === NLMSG_ERROR || type === NLMSG_DONE
-      if (isEnd && body.readInt32LE() < 0)
-        throw new Error(`a netlink request failed (errno ${-body.readInt32LE()})`)
+      if (isEnd && body.readInt32LE() < 0) throw createSystemError('a netlink request', -body.readInt32LE())
       wasInterrupted ||= (flags & NLM_F_DUMP_INTR) !== 0
       if (!isEnd) bodies.push(body)
       if (isEnd || (flags & NLM_F_MULTI) === 0) return { bodies, wasInterrupted }

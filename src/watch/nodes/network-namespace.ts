@@ -1,9 +1,11 @@
 import { closeSync, fstatSync, openSync } from 'node:fs'
-import { attempt } from '../../base/attempt.ts'
 import { NETLINK_NETFILTER, NETLINK_ROUTE } from '../../base/platform/native/netlink.ts'
 import { runInNamespaces } from './namespace-entry.ts'
 import { countNftablesTables, type KernelLink, requestLinks, requestNamespaceId } from './netlink-requests.ts'
 import type { SystemCalls } from './system-calls.ts'
+
+/** How a kernel without nftables refuses the socket or the request. */
+const NO_NFTABLES_ERRORS: readonly unknown[] = ['EPROTONOSUPPORT', 'EINVAL', 'ENOTSUP']
 
 /** An open network namespace. It and its interfaces exist at least until it is closed. */
 export class NetworkNamespace {
@@ -36,17 +38,18 @@ export class NetworkNamespace {
     return requestNamespaceId(this.routeSocket, other.fd) === peerNamespaceId
   }
 
-  /** False only if the kernel says that there is no table. */
-  mayUseNftables(): boolean {
+  hasNftables(): boolean {
     this.requireOpen()
-    return attempt(() => {
-      const socket = this.openSocket(NETLINK_NETFILTER)
-      try {
-        return countNftablesTables(socket) > 0
-      } finally {
-        closeSync(socket)
-      }
-    }, true)
+    let socket: number | undefined
+    try {
+      socket = this.openSocket(NETLINK_NETFILTER)
+      return countNftablesTables(socket) > 0
+    } catch (error) {
+      if (NO_NFTABLES_ERRORS.includes((error as NodeJS.ErrnoException).code)) return false
+      throw error
+    } finally {
+      if (socket !== undefined) closeSync(socket)
+    }
   }
 
   close(): void {

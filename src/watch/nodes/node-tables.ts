@@ -47,10 +47,10 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
   const addCondition = (source: TableSource): TableSource => {
     if (source.kind !== 'exec') return source
     const { scriptName = '', requiresProgram } = source
-    const isNeeded = conditions.get(scriptName)
+    const hasSubject = conditions.get(scriptName)
+    if (!hasSubject) return source
     // A program that is first missed after an empty output would count as removed.
-    const isInstalled = !requiresProgram || findExecutable(requiresProgram, commandEnvironment())
-    return isNeeded && isInstalled ? { ...source, isNeeded } : source
+    return { ...source, isNeeded: () => hasSubject() && (!requiresProgram || isInstalled(requiresProgram)) }
   }
   const adapt = (table: LinuxTableDefinition): LinuxTableDefinition => {
     const { name, incremental } = table
@@ -69,7 +69,13 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
         ...table.sources.map(addCondition),
         ...(isBridge && name === 'link' ? [bridgePortSource] : []),
       ],
-      parse: (outputs, at) => parseRows(createFilter(), () => table.parse(outputs, at)),
+      parse(outputs, at) {
+        if (name === 'ruleset' && !isInstalled('nft') && options.namespace.hasNftables())
+          throw new Error(
+            'the node has nftables rules, and this machine lacks nft (apt-get install nftables)',
+          )
+        return parseRows(createFilter(), () => table.parse(outputs, at))
+      },
       ...(incremental && {
         incremental: {
           ...incremental,
@@ -87,6 +93,8 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
     .map(adapt)
 }
 
+const isInstalled = (program: string) => findExecutable(program, commandEnvironment()) !== undefined
+
 const toLldpRow = ({ peerMtu, ...cable }: Cable): Row => ({
   ...cable,
   peerPortId: cable.peerInterface,
@@ -101,7 +109,7 @@ function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions)
   const hasPorts = () =>
     hasKind(undefined)() ||
     namespace.listLinks().some(({ name, kind }) => /^swp/.test(name) && kind !== 'veth')
-  const hasNftables = () => !isBridge && namespace.mayUseNftables()
+  const hasNftables = () => !isBridge && namespace.hasNftables()
   const hasIptables = () =>
     !isBridge && access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
   const hasUserspaceStp = () =>

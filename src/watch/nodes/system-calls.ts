@@ -26,13 +26,16 @@ export function loadSystemCalls(): Promise<SystemCalls> {
   return systemCalls
 }
 
+export function createSystemError(action: string, errno: number): NodeJS.ErrnoException {
+  const error = new Error(`${action} failed: ${getSystemErrorMessage(-errno)}`)
+  return Object.assign(error, { code: getSystemErrorName(-errno) })
+}
+
 async function bindSystemCalls() {
   const { ffi, libc, open } = await loadSocketCalls()
   const check = (name: string, result: number | bigint): number => {
     if (result >= 0) return Number(result)
-    const errno = -ffi.errno()
-    const error = new Error(`${name} failed: ${getSystemErrorMessage(errno)}`)
-    throw Object.assign(error, { code: getSystemErrorName(errno) })
+    throw createSystemError(name, ffi.errno())
   }
   const setns = libc.func('int setns(int fd, int type)')
   const unshare = libc.func('int unshare(int flags)')
