@@ -46,6 +46,8 @@ export type Package = (typeof packages)[number]
 export const toDebianVersion = (version: string): string => `1:${version}`
 
 const listServices = (name: Package) => filterServices((declared) => declared.package === name)
+/** Only the npm package has `netq watch lab`, which is for trying netq without installing services. */
+const unpackagedPrograms = ['netq-lab-server.js', 'netq-watch.js']
 /** All other programs of src/app/main belong to netq-ts. */
 const agentPrograms = [
   'netq.cjs',
@@ -95,7 +97,10 @@ export function stagePackage(name: Package, staging: string, build: Build): void
   const all = globSync('*.ts', { cwd: join(root, 'src/app/main') }).map((file) =>
     file === 'netq.ts' ? 'netq.cjs' : file.replace(/\.ts$/, '.js'),
   )
-  const programs = all.filter((file) => agentPrograms.includes(file) === (name === 'netq-agent')).sort()
+  const programs = all
+    .filter((file) => !unpackagedPrograms.includes(file))
+    .filter((file) => agentPrograms.includes(file) === (name === 'netq-agent'))
+    .sort()
   const modules = (files: string[]) =>
     listRuntimeModules(
       root,

@@ -338,6 +338,9 @@ function listOffered(packages) {
   return packages.filter((name) => known.includes(name) || !known.includes('redis-server'))
 }
 
+/** Installs packages, as root. Throws a SetupError on a failure. */
+export const installPackages = (/** @type {string[]} */ packages) => install({ packages, as: [] })
+
 /** Includes waiting for the dpkg lock and for downloads. */
 const APT_TIMEOUT_MS = 900_000
 

@@ -42,7 +42,7 @@ export function planTests(args, defaults) {
   if (SITE_TESTS.some((file) => prefixes.some((prefix) => file.startsWith(prefix)))) needs.push('site')
   return {
     args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
-    needs: hasContainers ? [...needs, 'docker'] : needs,
+    needs: hasContainers ? [...needs, 'docker', 'fabric'] : needs,
   }
 }
 

@@ -84,6 +84,12 @@ export class ContainerEngine {
     }
   }
 
+  /** The command prefix that runs a program on the engine's host, where its containers' pids are valid. */
+  get hostPrefix(): string[] {
+    const namespaces = `/proc/${this.child?.pid}/ns`
+    return [...this.inside, `--mount=${namespaces}/mnt`, `--pid=${namespaces}/pid_for_children`]
+  }
+
   docker(...args: string[]): Promise<CommandOutput> {
     return spawnCommand([DOCKER_CLIENT, ...args], this.environment).done
   }

@@ -3,6 +3,7 @@ import { parseRangePlaceholder } from '../../src/base/grammar/placeholder-types.
 import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
+import { watchLabCommand } from '../../src/cli/commands/watch-lab.ts'
 import {
   type CliCommand,
   formatExamples,
@@ -209,8 +210,9 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Help and tools',
-    pattern: /^(help|example|completion|demo)\b/,
-    intro: 'These commands need no server. The Debian packages do not include `netq demo`.',
+    pattern: /^(help|example|completion|demo|watch)\b/,
+    intro:
+      'These commands need no server. The Debian packages include neither `netq demo` nor [`netq watch lab`](../guides/labs.md).',
   },
 ]
 
@@ -225,12 +227,14 @@ const GLOBAL_OPTIONS = [
     '`--site <sites>`',
     'Run a query at [other sites](../guides/sites.md): `all`, or names separated by commas.',
   ],
+  ['`--lab <lab>`', 'Run the command on the server of a [watched lab](../guides/labs.md), as root.'],
   ['`--on <name>`', 'In the demo, run the command on this server or node.'],
 ]
 
 const ENVIRONMENT = [
   ['`PAGER`', 'The pager for long output (default: `less`). Set it to `cat` to turn paging off.'],
   ['`NO_COLOR`', 'Turns colors off.'],
+  ['`NETQ_LAB_DIR`', 'The directory of watched labs (default: `/var/lib/netq-lab`).'],
   ['`NETQ_ROOT`', 'The directory that netq treats as `/` when it looks for its files and sockets.'],
 ]
 
@@ -242,7 +246,7 @@ const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT_STATUS, string>> = {
   failed: 'The command is invalid, no server responded, or the server could not complete the request.',
 }
 
-export const listDocumentedCommands = () => [...buildCommands(tables), demoCommand]
+export const listDocumentedCommands = () => [...buildCommands(tables), demoCommand, watchLabCommand]
 
 const HOSTNAME_PREFIX = '[<hostname>] '
 

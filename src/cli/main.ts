@@ -3,6 +3,7 @@ import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
 import { buildCommands } from './commands/index.ts'
+import { isWatchLabCommand, selectLabServer, watchLabCommand } from './commands/watch-lab.ts'
 import type { CliCommand, CommandContext } from './core/command.ts'
 import { type CommandIo, printResult, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
@@ -29,23 +30,28 @@ export async function runCommandLine(
   let parsedArgs = detectJsonFlag(words)
   try {
     if (words[0] === COMPLETE_SUBCOMMAND) {
-      const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env))
+      const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env), env)
       return await printResult(io, candidates.map((candidate) => `${candidate}\n`).join(''))
     }
-    const { rest, on, site, help, version, watch: seconds } = parseGlobalOptions(words)
-    if (help && !isDemoCommand(rest))
+    const { rest, on, lab, site, help, version, watch: seconds } = parseGlobalOptions(words)
+    const separate = findSeparateProgram(rest)
+    if (help && !separate)
       return await runWithPager((output) => printContextHelp(rest, { io: output, commands }), io, env)
     if (version) return await printResult(io, `netq ${VERSION}\n`)
-    const parsed = isDemoCommand(rest)
-      ? { command: demoCommand, args: {} }
-      : await parseCommandOrReport(commands, rest, () => readCliTargets(env), io)
+    const readTargets = () => readCliTargets(lab === undefined ? env : selectLabServer(lab, env))
+    const parsed = separate
+      ? { command: separate, args: {} }
+      : await parseCommandOrReport(commands, rest, readTargets, io)
     if (!parsed) return EXIT_STATUS.failed
     const { args } = parsed
     parsedArgs = args
     const command = bindToSites(parsed.command, site)
     const zoneWarning = formatZoneWarning(args, Date.now())
     if (zoneWarning) await io.err(zoneWarning)
-    const targets = readCliTargets(env)
+    // These would start an agent on the lab's host, or act on its installed netq.
+    if (lab !== undefined && (command.handledBy === 'node' || command.usage.split(' ')[0] === 'setup'))
+      throw new Error('this command does not apply to a watched lab. Nothing was changed.')
+    const targets = readTargets()
     if (on !== undefined) getTargetByName(targets, on)
     const runOnce = async (output: CommandIo) => {
       const context: CommandContext = { io: output, targets, commands, ...(on && { on }) }
@@ -66,6 +72,12 @@ export async function runCommandLine(
     const status = error instanceof RootRequiredError ? await rerunWithSudo(words) : undefined
     return status ?? printThrownError(io, parsedArgs, error)
   }
+}
+
+/** Recognizes the commands that are not in the grammar, because `bin/netq` runs them. */
+function findSeparateProgram(words: readonly string[]): CliCommand | undefined {
+  if (isDemoCommand(words)) return demoCommand
+  return isWatchLabCommand(words) ? watchLabCommand : undefined
 }
 
 /** Only read-only commands are paged or accept `--watch`. */

@@ -8,8 +8,22 @@ import { notifierNamesRoute } from '../../notifier/definitions/routes.ts'
 import { runQueryRoute } from '../../query/definitions/routes.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../query/definitions/specs.ts'
 import { ALL_SITES } from '../../settings/sites/site-query.ts'
+import { WATCH_LAB_OPTIONS } from '../../watch/definitions/command-options.ts'
+import { hasDemo } from '../commands/demo.ts'
+import {
+  isWatchLabCommand,
+  listWatchedLabNames,
+  listWatchLabWords,
+  selectLabServer,
+} from '../commands/watch-lab.ts'
 import { type CliCommand, getCommandGrammar, getValueHelp } from '../core/command.ts'
-import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/target-servers.ts'
+import {
+  type CliTarget,
+  type CliTargets,
+  getTargetByName,
+  listTargetNames,
+  readCliTargets,
+} from '../core/target-servers.ts'
 import { findPartialMatches, selectReading } from './match.ts'
 import { toObjectForm } from './object-forms.ts'
 
@@ -58,22 +72,29 @@ const IDLE_LOOKUP_TIMEOUTS = { ...LOOKUP_TIMEOUTS, firstByteTimeoutMs: 5000 }
 /**
  * Returns completions for the last word, which may be empty. `words` follow `netq` and are split as bash
  * splits them, so `--on=ts02` is three words. Keywords come from the grammar, and names from the daemons.
+ * @param env the user's environment, which the console does not have
  */
 export async function completeCommandLine(
   commands: readonly CliCommand[],
   words: readonly string[],
   targets: CliTargets,
+  env?: NodeJS.ProcessEnv,
 ): Promise<string[]> {
   const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
   if (quote && typed.includes(quote)) return []
   const before: string[] = []
   let expectsTarget = false
   let expectsSite = false
+  let expectsLab = false
   let on = ''
+  let lab = ''
   for (const word of words.slice(0, -1)) {
     if (word === '--on') expectsTarget = true
     else if (expectsTarget && word === '=') continue
     else if (expectsTarget) [expectsTarget, on] = [false, word]
+    else if (word === '--lab') expectsLab = true
+    else if (expectsLab) [expectsLab, lab] = [word === '=', word]
+    else if (word.startsWith('--lab=')) lab = word.slice('--lab='.length)
     else if (word === '--site') expectsSite = true
     else if (expectsSite) expectsSite = word === '='
     else if (word.startsWith('--site=')) continue
@@ -86,9 +107,17 @@ export async function completeCommandLine(
       (candidate) => candidate.startsWith(prefix) && toPrintable(candidate) === candidate,
     )
   if (expectsTarget) return filterByPrefix(listTargetNames(targets), typed === '=' ? '' : typed)
-  if (typed.startsWith('-'))
-    return filterByPrefix([...(targets.isDemo ? ['--on'] : []), '--help', '--site', '--watch'], typed)
-  const target = on === '' ? targets.servers[0]! : getTargetByName(targets, on)
+  const labs = env && hasDemo ? listWatchedLabNames(env) : undefined
+  if (expectsLab) return filterByPrefix(labs ?? [], typed === '=' ? '' : typed)
+  if (labs && isWatchLabCommand(before))
+    return filterByPrefix([...labs, ...Object.keys(WATCH_LAB_OPTIONS).map((name) => `--${name}`)], typed)
+  if (typed.startsWith('-')) {
+    const selectors = [...(targets.isDemo ? ['--on'] : []), ...(labs?.length ? ['--lab'] : [])]
+    return filterByPrefix([...selectors, '--help', '--site', '--watch'], typed)
+  }
+  const servers =
+    env && labs?.includes(lab) ? readCliTargets(selectLabServer(lab, env)).servers : targets.servers
+  const target = on === '' ? servers[0]! : getTargetByName(targets, on)
   if (expectsSite) {
     const names = await fetchNames(
       { daemon: 'cts-auth', path: completionNamesRoute.path, list: 'sites' },
@@ -105,6 +134,7 @@ export async function completeCommandLine(
   const keywords = [
     ...matches.flatMap(({ match }) => match.expectedKeywords),
     ...listObjectWords(commands, before),
+    ...(labs ? listWatchLabWords(before) : []),
   ].sort()
   const lookups = new Map<string, Promise<readonly string[]>>()
   for (const { command, match } of matches) {

@@ -1,5 +1,6 @@
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
+import { watchLabCommand } from '../commands/watch-lab.ts'
 import {
   type CliCommand,
   type CommandContext,
@@ -22,7 +23,9 @@ import {
 import { renamePlaceholders } from './object-forms.ts'
 import { mayContainSecret } from './secret-words.ts'
 
-const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
+const DEMO_LINES = `  netq demo                           run three servers and an agent locally
+  netq watch lab                      watch a containerlab or netlab lab, as root
+`
 
 const formatIntro = (
   withDemo: boolean,
@@ -44,7 +47,7 @@ const formatIntro = (
   netq show|add|set|del <noun>        label, channel, threshold, device, ...
   netq export                         print the configuration, for: netq apply
   netq config ts show server          list telemetry servers and their roles
-${withDemo ? DEMO_LINE : ''}
+${withDemo ? DEMO_LINES : ''}
   netq help list                      list all commands
   netq help verbose                   list all commands with descriptions
   netq help <keywords>                search commands by keyword
@@ -59,12 +62,12 @@ Exit status: 0 success; 1 negative result (rejected, not found, check failed);
 2 result unknown or writes unavailable; 3 usage error, or no server responded.
 `
 
-/** The console offers neither the node commands nor the demo. */
+/** The console offers neither the node commands nor the demo and `watch lab`. */
 const offersDemo = (commands: readonly CliCommand[]) =>
   hasDemo && commands.some(({ handledBy }) => handledBy === 'node')
 
 const listDocumented = (commands: readonly CliCommand[]) =>
-  offersDemo(commands) ? [...commands, demoCommand] : commands
+  offersDemo(commands) ? [...commands, demoCommand, watchLabCommand] : commands
 
 export const printHelp: CommandHandler = async (args, { io, commands }) => {
   if (typeof args.keywords !== 'string') return printResult(io, formatIntro(offersDemo(commands)))

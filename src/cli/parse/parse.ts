@@ -13,6 +13,8 @@ interface GlobalOptions {
   readonly rest: readonly string[]
   /** The target selected with `--on`. */
   readonly on: string | undefined
+  /** The watched lab selected with `--lab`. */
+  readonly lab: string | undefined
   /** The sites selected with `--site`. */
   readonly site: string | undefined
   /** Set by `-h` or `--help`. Any words after it are ignored. */
@@ -25,13 +27,15 @@ interface GlobalOptions {
 const DEFAULT_WATCH_INTERVAL_S = 2
 
 /**
- * Extracts `--on`, `--site`, `-h`, `--help`, `--version` and `--watch [seconds]`. Throws if one is invalid.
+ * Extracts `--on`, `--lab`, `--site`, `-h`, `--help`, `--version` and `--watch [seconds]`. Throws if one is
+ * invalid.
  */
 export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   const helpIndex = words.findIndex((word) => word === '-h' || word === '--help')
   const relevant = helpIndex < 0 ? words : words.slice(0, helpIndex)
   const rest: string[] = []
   const names: string[] = []
+  const labs: string[] = []
   const sites: string[] = []
   let version = false
   let watch: number | undefined
@@ -39,6 +43,8 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
     const word = relevant[index]!
     if (word === '--on') names.push(relevant[++index] ?? '')
     else if (word.startsWith('--on=')) names.push(word.slice('--on='.length))
+    else if (word === '--lab') labs.push(relevant[++index] ?? '')
+    else if (word.startsWith('--lab=')) labs.push(word.slice('--lab='.length))
     else if (word === '--site') sites.push(relevant[++index] ?? '')
     else if (word.startsWith('--site=')) sites.push(word.slice('--site='.length))
     else if (word === '--version') version = true
@@ -49,11 +55,14 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   }
   if (names.length > 1) throw new Error('`--on` can be given only once.')
   if (names[0] === '') throw new Error('`--on` requires a server name, for example: netq --on ts01 ...')
+  if (labs.length > 1 || labs[0] === '')
+    throw new Error('`--lab` requires the name of one watched lab, for example: netq --lab clos check all')
   if (!sites.every(isSiteSelection))
     throw new Error('`--site` requires all, or site names separated by commas, for example: --site all')
   if (watch !== undefined && !(watch >= 1 && watch <= 3600))
     throw new Error('the `--watch` interval must be 1 to 3600 seconds, for example: --watch 5')
-  return { rest, on: names[0], site: sites.join(',') || undefined, help: helpIndex >= 0, version, watch }
+  const site = sites.join(',') || undefined
+  return { rest, on: names[0], lab: labs[0], site, help: helpIndex >= 0, version, watch }
 }
 
 /** Detects `json` in words that may not parse, so that usage errors can be reported as JSON too. */

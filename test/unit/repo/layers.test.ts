@@ -70,7 +70,7 @@ const allowedImports: Record<string, readonly string[]> = {
   notifier: [...DAEMON, 'base/http'],
   history: [...DAEMON, 'base/http'],
   stats: [...DAEMON, 'base/http'],
-  watch: [...DAEMON, 'agent', 'collect', 'base/http'],
+  watch: [...DAEMON, 'agent', 'collect', 'cli', 'base/http'],
   poller: [...DAEMON, 'agent', 'collect', 'base/http'],
   agent: [...DAEMON, 'collect', 'base/http'],
   collect: [...PURE, 'base/platform'],

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { isDemoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { isWatchLabCommand } from '../../../src/cli/commands/watch-lab.ts'
 import { findCommand, findCommandContinuations } from '../../../src/cli/parse/match.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -43,7 +44,7 @@ function findProblem(typed: readonly string[]): string | undefined {
   // A placeholder can be the value of an option.
   const complete = placeholderIndex >= 0 && literal.at(-1) === '--on' ? literal.slice(0, -1) : literal
   const { rest, help, version } = parseGlobalOptions(complete.map(unquote))
-  if (version || isDemoCommand(rest)) return undefined
+  if (version || isDemoCommand(rest) || isWatchLabCommand(rest)) return undefined
   const isPrefix = help || placeholderIndex >= 0
   if (isPrefix && (rest.length === 0 || findCommandContinuations(commands, rest).matching.length > 0))
     return undefined

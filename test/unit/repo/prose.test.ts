@@ -17,6 +17,10 @@ const EXEMPT =
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
+  'src/watch/discovery/data-plane.ts': {
+    why: "the names of containerlab's kinds, and of images and processes",
+    literals: ['*'],
+  },
   'src/detect/check-engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/changes/causes/chain.ts': { why: "FRR's configuration", literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
