@@ -23,6 +23,7 @@ const HOST_ADDRESS = '10.0.0.5'
 const INSTALLED_SERVER = `
 for (const port of [6379, 26379, 9000, 9002, 9443])
   net.createServer((socket) => console.log(port) || socket.destroy()).listen(port)
+console.log('listening')
 process.stdin.on('end', () => process.exit()).resume()`
 
 const TITLE = "netq watch lab, on containers with containerlab's labels"
@@ -100,6 +101,7 @@ function defineTests(): void {
     })
     await lab.addLink('spine1:eth8', 'vm:eth1')
     installed = new Program(process.execPath, '-e', INSTALLED_SERVER)
+    await installed.waitFor(/listening/)
     await until('BGP has converged', async () => {
       const routes = await Promise.all(
         [1, 2].map((n) => lab.configure(`leaf${n}`, `ip route show 172.16.${3 - n}.0/24`)),
@@ -193,7 +195,7 @@ function defineTests(): void {
     expect(await once(terminal.child, 'close')).toEqual([0, null])
     expect(terminal.output).toContain('Nothing is left behind.')
     await expectNothingLeft()
-    expect([installed.output, installed.child.exitCode]).toEqual(['', null])
+    expect([installed.output, installed.child.exitCode]).toEqual(['listening\n', null])
   })
 
   it('leaves nothing behind when its terminal closes', async () => {

@@ -133,6 +133,7 @@ test('the tarball contains the programs and their licenses, and depends on the p
   expect(packedFiles).toEqual(
     expect.arrayContaining([...programs, 'dist/netq-standby.pl', 'dist/web/console.js', 'LICENSE']),
   )
+  expect(packedFiles).toContain('packaging/netlab/netq.yml')
   const exceptManualPage = packedFiles.filter(
     (file) => !/^dist\/docs\/.*\bdevelopment[/_]fault-injection\./.test(file),
   )
@@ -166,6 +167,8 @@ test.each([
   const variables = { HOME: '/nonexistent', XDG_STATE_HOME: createUserDirectory(name) }
   const version = await runToEnd(asNewUser(variables, netq(), '--version'))
   expect(version).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
+  const watch = await runToEnd(asNewUser(variables, netq(), 'watch', 'lab', '--help'))
+  expect(watch).toMatchObject({ status: 0, out: expect.stringContaining('--detach') })
   const check = await runToEnd([...IN_OWN_NETWORK, ...asNewUser(variables, netq(), 'demo', '--check')])
   expect(check).toMatchObject({
     status: 0,
