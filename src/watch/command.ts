@@ -32,7 +32,7 @@ export async function runWatchLab(words: readonly string[], install: PackageInst
     if (options.action === 'help') return await printResult(io, formatHelp())
     if (process.getuid?.() !== 0) {
       const command = ['sudo', LAUNCHER, 'watch', 'lab', ...words.map(quoteForShell)].join(' ')
-      throw new UserError(`only root can read the nodes of a lab. Nothing was changed. Run: ${command}`)
+      throw new UserError(`only root can read the nodes of a lab. Nothing was changed. Run \`${command}\``)
     }
     // `su` without a login shell keeps the PATH of a user.
     env.PATH = [env.PATH, '/usr/sbin', '/sbin'].filter(Boolean).join(delimiter)
@@ -97,7 +97,7 @@ async function stopWatching(lab: WatchedLab | undefined, io: CommandIo): Promise
 
 function printLogin(lab: WatchedLab | undefined, io: CommandIo): Promise<number> {
   const { env } = process
-  if (!lab) throw new UserError(`no such lab is being watched. Run: ${formatRootCommand(env)} watch lab`)
+  if (!lab) throw new UserError(`no such lab is being watched. Run \`${formatRootCommand(env)} watch lab\``)
   const password = issueOneTimeLogin(resolvePaths(resolveLabPaths(lab.name, env).root))
   return printResult(io, formatConsoleAccess(lab.port, password, env))
 }

@@ -20,7 +20,7 @@ import { REDIS_PORT } from '../store/client/constants.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { formatClusterField, parseStoredAlerts, scanObserved } from '../store/read/alerts.ts'
 import { AlertReporter } from './alert-reporter.ts'
-import { resolveLabPaths } from './definitions/lab-paths.ts'
+import { type LabPaths, resolveLabPaths } from './definitions/lab-paths.ts'
 import { DeviceEnroller } from './device-enroller.ts'
 import type { LabInventory, LabScanner } from './discovery/containerlab.ts'
 import { LabDirectory } from './lab-directory.ts'
@@ -55,7 +55,7 @@ export interface LabSessionOptions {
 export class LabSession {
   private readonly options: LabSessionOptions
   private readonly paths: InstallPaths
-  private readonly logFile: string
+  private readonly files: LabPaths
   private readonly log: Logger
   private readonly run: ServerCommandRunner
   private readonly shutdownHooks = new ShutdownHooks()
@@ -66,10 +66,10 @@ export class LabSession {
   private isReady = false
 
   constructor(options: LabSessionOptions) {
-    const { root, log } = resolveLabPaths(options.name, options.env)
+    this.files = resolveLabPaths(options.name, options.env)
+    const { root, log } = this.files
     this.options = options
     this.paths = resolvePaths(root)
-    this.logFile = log
     this.log = createFileLog(log)
     this.run = createServerCommandRunner(root)
   }
@@ -112,7 +112,7 @@ export class LabSession {
     await this.scan()
     signal.throwIfAborted()
     const problems = [
-      ...(silent.length > 0 ? [`No report yet from ${silent.join(', ')}; see ${this.logFile}`] : []),
+      ...(silent.length > 0 ? [`No report yet from ${silent.join(', ')}; see ${this.files.log}`] : []),
       ...(baselineProblem === undefined ? [] : [`The baseline is not learned yet: ${baselineProblem}`]),
     ]
     const sections = [
@@ -147,7 +147,7 @@ export class LabSession {
 
   private async startServer(signal: AbortSignal): Promise<ServerProcess> {
     const notice = `This is a throwaway server, which watches the lab ${this.options.name}.`
-    const server = new ServerProcess(this.paths.root, this.logFile, notice)
+    const server = new ServerProcess(this.paths.root, this.files.serverLog, notice)
     this.shutdownHooks.add('server', () => server.stop())
     void server.ended.then(() => this.fail('the server has ended'))
     const deadline = performance.now() + SERVER_START_TIMEOUT_MS
@@ -233,7 +233,7 @@ export class LabSession {
   /** The logs are removed with the rest, so their end is printed first. */
   private fail(problem: string): void {
     if (this.failed.aborted) return
-    const lines = [this.logFile, this.paths.logs.redis].flatMap((file) =>
+    const lines = [this.paths.logs.redis, this.files.serverLog].flatMap((file) =>
       (readFileIfExists(file) ?? '').trimEnd().split('\n').slice(-LOG_EXCERPT_LINES),
     )
     this.options.print(`\n${lines.map(toPrintable).join('\n')}\n`)

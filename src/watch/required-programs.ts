@@ -32,7 +32,7 @@ export async function ensurePrograms(
     const question = `netq needs ${packages.join(', ')}. Install with apt-get, without starting a service?`
     if (!(await confirm(question)))
       throw new UserError(
-        `${need}. Nothing was changed. To install that, run: apt-get install ${packages.join(' ')}`,
+        `${need}. Nothing was changed. To install that, run \`apt-get install ${packages.join(' ')}\``,
       )
     await install(packages)
   }

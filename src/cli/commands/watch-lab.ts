@@ -54,7 +54,7 @@ export function selectLabServer(lab: string, env: NodeJS.ProcessEnv): NodeJS.Pro
   if (existsSync(root)) return { ...env, NETQ_ROOT: root }
   throw new UserError(
     process.getuid?.() === 0
-      ? `the lab ${lab} is not being watched. Run: netq watch lab ${lab}`
+      ? `the lab ${lab} is not being watched. Run \`netq watch lab ${lab}\``
       : 'only root can query a watched lab. Run the command with sudo.',
   )
 }

@@ -28,6 +28,7 @@ export function resolveLabPaths(name: string, env: Environment) {
     directory,
     state: join(directory, STATE_FILE),
     log: join(directory, 'watch.log'),
+    serverLog: join(directory, 'server.log'),
     /** The server's root directory, or with `--keep` a link to `kept`. */
     root: join(directory, 'ts'),
     kept: join(kept, toDirectoryName(name)),

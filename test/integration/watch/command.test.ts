@@ -49,7 +49,7 @@ describe('netq watch lab', () => {
   it('needs root', async () => {
     expect(await watchLab(['my lab'], 1000)).toMatchObject({
       status: 1,
-      err: `netq: only root can read the nodes of a lab. Nothing was changed. Run: sudo ${checkout}/bin/netq watch lab 'my lab'.\n`,
+      err: `netq: only root can read the nodes of a lab. Nothing was changed. Run \`sudo ${checkout}/bin/netq watch lab 'my lab'\`.\n`,
     })
   })
 
@@ -162,7 +162,7 @@ describe('a missing Redis', () => {
 
   it.each([false, undefined])('is not installed if the answer is %s', async (answer) => {
     const install = vi.fn()
-    await expect(ensure(answer, install)).rejects.toThrow('run: apt-get install redis-server')
+    await expect(ensure(answer, install)).rejects.toThrow('run `apt-get install redis-server`')
     expect(install).not.toHaveBeenCalled()
   })
 
