@@ -42,7 +42,10 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
     bundles.filter(({ hosts }) => !hosts.some((peer) => managementSwitches.has(peer))),
   )
   const connected = [...nodes.keys()].filter((name) => neighbors.has(name))
-  const hosts = connected.filter(isHost)
+  const byPorts = connected.filter(isHost)
+  // In a lab of containers, the routers' ports are named like those of servers.
+  const hosts =
+    byPorts.length < connected.length ? byPorts : connected.filter((name) => neighbors.get(name)!.size === 1)
   const tiers =
     hosts.length > 0
       ? measureDistances(neighbors, hosts, 0)
