@@ -53,6 +53,8 @@ function createMounts(system: SystemCalls): { mount: number; etc: number } {
   system.unshare(CLONE_NEWNS)
   // The mounts below must not propagate to this machine.
   system.mount('none', '/', '', MS_REC | MS_SLAVE)
+  // The kernel refuses to mount a sysfs directly on itself, as it would for a bridge of this machine.
+  system.mount('tmpfs', '/sys', 'tmpfs', 0, 'size=4k')
   system.mount('sysfs', '/sys', 'sysfs', MS_RDONLY)
   const kept = KEPT_FILES.filter(existsSync).map((path) => ({ path, fd: openSync(path, O_PATH) }))
   try {
