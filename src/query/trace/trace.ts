@@ -7,7 +7,7 @@ import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
-import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
+import { getIpVersion, getTransport, type Packet } from '../../network/forwarding/packet.ts'
 import {
   getPathMtu,
   type NetworkExit,
@@ -51,6 +51,8 @@ export interface TraceRequest {
   readonly to: Destination
   /** Defaults to the VRF of the source address, or to the default VRF for a hostname. */
   readonly vrf?: string
+  /** For a reply: the VRF in which it is routed, if that is not the one of its source address. */
+  readonly routingVrf?: string
   /** Restricts the start nodes when several have the source address. */
   readonly hostnames?: readonly string[]
   /** Defaults to a ping. */
@@ -161,7 +163,7 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
 
 function* generatePaths(
   network: ForwardingView,
-  { from, to, vrf, hostnames, packet, exits }: TraceRequest,
+  { from, to, vrf, routingVrf, hostnames, packet, exits }: TraceRequest,
 ): PathStream {
   const forwarder = new L3Forwarder(network)
   const sent = 'ip' in to ? { ...packet, ...toPacket(from, to.ip) } : undefined
@@ -178,7 +180,7 @@ function* generatePaths(
     if ('ip' in to)
       yield* start.ingress
         ? sendFromHost(network, forwarder, start.ingress, sent!, path)
-        : forwarder.route(start.vrf, sent!, path)
+        : forwarder.route(routingVrf ?? start.vrf, sent!, path)
     else {
       const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
       if (egresses.length === 0)
@@ -197,6 +199,25 @@ function toPacket(from: string, to: string): Packet {
 /** A destination without an agent replies through the node before it. */
 const getLastAgentHost = ({ hops, end }: TracePath) =>
   hops.at(end.verdict === 'delivered' && end.interface === '' ? -2 : -1)!.hostname
+
+/**
+ * While the rule for the table `local` comes first, Linux takes a packet from a VRF for an address of the
+ * default VRF. It answers a ping through the VRF that received it.
+ */
+function findEchoVrf(
+  network: ForwardingView,
+  requests: readonly TracePath[],
+  packet: PacketTemplate,
+): Pick<TraceRequest, 'routingVrf'> {
+  const vrfs = requests.map(({ hops, end }) => {
+    const { hostname, inVrf } = hops.at(-1)!
+    const owner = end.verdict === 'delivered' && network.findInterface({ hostname, interface: end.interface })
+    return owner && owner.vrf === 'default' && inVrf !== 'default' && !network.isPolled(hostname) && inVrf
+  })
+  const [vrf] = vrfs
+  const isEcho = getTransport(packet).protocol === 'icmp'
+  return isEcho && vrf && vrfs.every((other) => other === vrf) ? { routingVrf: vrf } : {}
+}
 
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */
 export async function traceReturn(
@@ -232,6 +253,7 @@ export async function traceReturn(
       const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
       const result = await traceForward(network, {
         ...request,
+        ...findEchoVrf(network, reply.paths, packet),
         ...(exits.length > 0 ? { exits } : repliers.length > 0 && { hostnames: repliers }),
       })
       const checked = result.paths.map((path) => checkReplyEnd(path, reply.paths, normalizeIp(to.ip)))
