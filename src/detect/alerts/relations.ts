@@ -132,7 +132,10 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
           ...toKeys('overlay', loss!.from.length > nodes.length ? ends : graph.listAttachments(hostname)),
           ...toKeys('routing', cutOff),
         ],
-    suspects: new Map(toSuspects(gap!.isUnderlay ? ['routing'] : ['routing', carrier], ends)),
+    suspects: new Map([
+      ...toSuspects(gap!.isUnderlay ? ['routing'] : ['routing', carrier], ends),
+      ...toSuspects(['segment'], loss!.from),
+    ]),
     twins: [
       ...toKeys('gap', [gap!.target, gap!.within]),
       ...(kind === 'host-gap' ? toKeys('hosts', ends) : []),
@@ -215,6 +218,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...(facts.isLimitReached ? [`limit ${hostname}`] : []),
         ...(facts.isVtepMissing ? [`routing ${hostname}`] : []),
         ...toKeys('transport', loss?.to ?? []),
+        ...toKeys('segment', facts.isUnbridged ? (loss?.to ?? []) : []),
       ],
       twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
       bursts: [`drop ${hostname}`],
@@ -262,7 +266,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...toKeys('cable', listPorts(facts)).map(
           (key, i) => [key, i === 0 && port !== undefined ? hostname : peer] as const,
         ),
-        ...toSuspects(['transport'], edge.length === 0 ? ends : []),
+        ...toSuspects(['transport'], isRouted ? ends : []),
       ]),
       // A port on a LAN has sessions to several peers, and two nodes can have several cables.
       twins:

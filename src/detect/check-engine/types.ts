@@ -25,6 +25,8 @@ export interface TestFinding {
    * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
    */
   readonly isAdvisory?: true
+  /** Set on a failure that loses no traffic, and that many networks have by design. It raises no alert. */
+  readonly isHarmless?: true
   /** Set on an unknown item that waits for the next poll of a device. The monitor repeats the test. */
   readonly isPending?: true
   /** Set on the unknown item that stands for a device's skipped entries. Its other items were evaluated. */

@@ -132,7 +132,10 @@ const listInputs = (localEnd: StoredRow, remoteEnd: StoredRow, snapshot: Network
   ])
 
 /** Returns the link row of the interface that faces the peer; undefined for a multihop session. */
-export function findSessionInterface({ hostname, row }: StoredRow, snapshot: NetworkState): Row | undefined {
+export function findSessionInterface(
+  { hostname, row }: Pick<StoredRow, 'hostname' | 'row'>,
+  snapshot: NetworkState,
+): Row | undefined {
   const peer = parsePrefix(String(row.peerName))
   if (!peer) return snapshot.findLink(hostname, row.peerName)
   const local = findAddresses(snapshot.rows(addressTable, hostname), `${row.vrf} ${row.localAddress}`)[0]?.row
@@ -174,6 +177,26 @@ function hasPolledPeer({ peerRouterId, peerAddress }: Row, snapshot: NetworkStat
 
 const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
 
+/**
+ * A family that only one side offers carries no routes, although the session is up. A session between
+ * loopbacks that has EVPN in common needs no other family, and FRR offers IPv4 unless it is told not to.
+ */
+function compareFamilies(row: Row, snapshot: NetworkState, hostname: string): RowProblem {
+  const { sentFamilies: sent, receivedFamilies: received } = row
+  if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
+  const oneSided = [
+    ...subtractList(sent, received).map((family) => `${family} (local only)`),
+    ...subtractList(received, sent).map((family) => `${family} (peer only)`),
+  ]
+  if (oneSided.length === 0) return undefined
+  const reason = `address family mismatch: ${oneSided.join(', ')}`
+  const isOverlay =
+    [sent, received].every((families) => families.includes('l2VpnEvpn')) &&
+    snapshot.rows(addressTable, hostname) !== undefined &&
+    findSessionInterface({ hostname, row }, snapshot) === undefined
+  return isOverlay ? { reason, isHarmless: true } : reason
+}
+
 export const bgpLossTest = createLostAdjacencyTest(dynamicBgpAdjacencies, {
   toSubject: ({ hostname, interface: name, id, peer }, snapshot) =>
     toSubject({
@@ -191,18 +214,10 @@ export const bgpCheck: CheckDefinition = {
   summary: SESSION_SUMMARY_COUNTERS,
   tests: [
     requireDaemons(['bgpd', 'bird', 'bird6'], establishmentTest),
-    // A family that only one side offers carries no routes, although the session is up.
     createRowTest(
       'Address Families',
       { ...DETAILS, fields: ['sentFamilies', 'receivedFamilies'] },
-      ({ sentFamilies: sent, receivedFamilies: received }) => {
-        if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
-        const oneSided = [
-          ...subtractList(sent, received).map((family) => `${family} (local only)`),
-          ...subtractList(received, sent).map((family) => `${family} (peer only)`),
-        ]
-        return oneSided.length === 0 ? undefined : `address family mismatch: ${oneSided.join(', ')}`
-      },
+      compareFamilies,
     ),
     createRowTest(
       'Hold Time',

@@ -1,10 +1,15 @@
-import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
+import type { PortRef } from '../../network/cabling/ports.ts'
+import { ADJACENCY_TABLES, listExpectedAdjacencies } from '../../network/expectations/adjacencies.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/routing-ports.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
 import {
@@ -13,9 +18,16 @@ import {
   LINK_FAILURE_COLUMNS,
   toInterfaceSubject,
 } from '../check-engine/link-pairs.ts'
-import { createRowTest, createUniquenessTest, lacksFields, UNDECIDED } from '../check-engine/row-tests.ts'
+import {
+  createRowTest,
+  createUniquenessTest,
+  lacksFields,
+  type RowProblem,
+  UNDECIDED,
+} from '../check-engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 import {
+  addBaseline,
   createLostAdjacencyTest,
   LOSS_ID_COLUMN,
   listLossWarnings,
@@ -51,6 +63,29 @@ const areAdjacent = (local: Row, remote: Row) =>
   toListItems(local.neighbors).includes(String(remote.routerId)) &&
   toListItems(remote.neighbors).includes(String(local.routerId))
 
+function findAdjacencyProblem(row: Row, snapshot: NetworkState, hostname: string): RowProblem {
+  const states = listNeighborStates(row)
+  // OSPF-MIB does not identify a passive interface. `Lost Neighbors` reports one that had a neighbor.
+  if (states.length === 0 && lacksFields(snapshot, hostname, row, ['passive'])) return UNDECIDED
+  // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
+  if (states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))) return undefined
+  const reason = String(row.state)
+  return states.length === 0 && isStub(snapshot, hostname, row) ? { reason, isHarmless: true } : reason
+}
+
+/** True if a port has never had a neighbor, and its cable ends at an address of a node that runs no OSPF. */
+function isStub(snapshot: NetworkState, hostname: string, { interface: name }: Row): boolean {
+  const expected = listExpectedAdjacencies(Baseline.of(snapshot.baseline), hostname)
+  if (expected.some((adjacency) => adjacency.interface === name)) return false
+  const peers = snapshot
+    .findRows(lldpTable, hostname, 'interface', name)
+    .map(({ row }) => snapshot.peers.identifyPeer(row, hostname))
+  const isEnd = (peer: PortRef) =>
+    snapshot.rows(table, peer.hostname)?.length === 0 &&
+    snapshot.findRows(addressTable, peer.hostname, 'interface', peer.interface).length > 0
+  return peers.length > 0 && peers.every(isEnd)
+}
+
 /** `Adjacency` reports an interface that has lost all its neighbors. */
 export const ospfLossTest = createLostAdjacencyTest(ospfAdjacencies, {
   where: isActive,
@@ -74,14 +109,10 @@ export const ospfCheck: CheckDefinition = {
     ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],
   tests: [
-    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row, snapshot, hostname) => {
-      const states = listNeighborStates(row)
-      // OSPF-MIB does not identify a passive interface. `Lost Neighbors` reports one that had a neighbor.
-      if (states.length === 0 && lacksFields(snapshot, hostname, row, ['passive'])) return UNDECIDED
-      // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
-      const isUp = states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))
-      return isUp ? undefined : String(row.state)
-    }),
+    {
+      ...createRowTest('Adjacency', { ...INTERFACES, where: isActive }, findAdjacencyProblem),
+      selectRows: addBaseline,
+    },
     createUniquenessTest('Router ID', { ...INTERFACES, fields: ['routerId'] }, ({ routerId }) =>
       routerId === null ? undefined : `${routerId}`,
     ),

@@ -40,7 +40,8 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
 
 /** The exceptions, keyed by check and test. `null` raises no condition. */
 export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, ConditionClass | null>>>> = {
-  bgp: { 'Hold Time': SESSION_WARNING, 'Stale-path Time': SESSION_WARNING },
+  // Both ends use the lower hold time.
+  bgp: { 'Hold Time': null, 'Stale-path Time': SESSION_WARNING },
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
   interfaces: { Autoneg: LINK_WARNING },
   reachability: { 'Lossy Links': LINK_ERROR },
@@ -57,7 +58,11 @@ const PROTOCOL_TABLES = new Set(
 )
 
 /** Returns undefined for a failure that raises no alert. */
-export function classifyFailure(check: string, { test, about }: CheckFinding): ConditionClass | undefined {
+export function classifyFailure(
+  check: string,
+  { test, about, isHarmless }: CheckFinding,
+): ConditionClass | undefined {
+  if (isHarmless) return undefined
   const exception = CLASS_BY_TEST[check]?.[test]
   if (exception !== undefined) return exception ?? undefined
   if (check === 'coverage' && PROTOCOL_TABLES.has(about.table ?? '')) return SESSION_WARNING

@@ -14,6 +14,7 @@ import { type AttachedHost, standsForNode, toEndpointKey } from './gateways.ts'
 import type { PairContext } from './pair-context.ts'
 import type { PairEnd, PairTarget, Requirement } from './pair-groups.ts'
 import { PairGroup } from './pair-groups.ts'
+import { findSeparateSegments } from './reused-subnets.ts'
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
 
@@ -62,8 +63,10 @@ function createRequirementLookup(
       groups.set(name, SourceSet.from(indexes))
     return (host: AttachedHost) => groups.get(toGroup(host))!
   }
+  const segments = findSeparateSegments(context, hosts)
   const findSubnet = indexHosts(
-    ({ tenant, subnetText }) => `${tenant ?? tenantBySubnet.get(subnetText)} ${subnetText}`,
+    (host) =>
+      `${host.tenant ?? tenantBySubnet.get(host.subnetText)} ${host.subnetText} ${segments.get(host)}`,
   )
   const findTenant = indexHosts(({ tenant }) => tenant)
   const strays = findStraySources(context, hosts)
@@ -80,7 +83,7 @@ function createRequirementLookup(
   const known = new Map<SourceSet, Map<string, Requirement>>()
   return (host, key) => {
     const remembered = names.toSources(context.baseline.getSources(key))
-    const place = `${host.tenant} ${host.subnetText} ${host.gateways.map(toKey)}`
+    const place = `${host.tenant} ${host.subnetText} ${segments.get(host)} ${host.gateways.map(toKey)}`
     const byPlace = known.get(remembered) ?? known.set(remembered, new Map()).get(remembered)!
     if (!byPlace.has(place)) byPlace.set(place, create(host, remembered))
     return byPlace.get(place)!

@@ -9,7 +9,7 @@ import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 
 export const LOSS_ID_COLUMN = { lossId: 'Loss ID' }
 
-const addBaseline: PartialTableLoader = async (snapshot, selector) =>
+export const addBaseline: PartialTableLoader = async (snapshot, selector) =>
   snapshot.with({ baseline: await selector.readBaseline() })
 
 interface LostAdjacencyOptions {

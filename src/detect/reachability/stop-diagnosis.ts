@@ -65,14 +65,17 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
   const vni = getFact(stop, 'vni')
   const signature = [code, ...OBJECT_FACTS.map((name) => getFact(stop, name))].filter(Boolean).join(' ')
   const subject = `${signature} ${port}`.trimEnd()
+  // The VNIs of a node share their source address.
+  const isOfNode = signature === code || code === 'vtep-address-missing'
   const diagnosis: Diagnosis = {
     kind: code === 'interface-down' ? 'link-down' : 'drop',
     object: subject,
-    signatures: [signature === code ? `${code} ${getFact(stop, 'hostname')}` : signature],
+    signatures: [isOfNode ? `${code} ${getFact(stop, 'hostname')}` : signature],
     title: formatDropTitle(stop) ?? formatSentence(stop),
     ...(isFilterDrop(stop) && { isFilter: true }),
     ...(vni && { vnis: [vni] }),
     ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
+    ...(code === 'mac-elsewhere' && { isUnbridged: true }),
     ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }
   return { subject, ...(port && { interface: port }), diagnosis }

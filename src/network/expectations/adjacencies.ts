@@ -34,7 +34,7 @@ const groupExpected = memoizeByIdentity((baseline: Baseline) => {
   return Map.groupBy(all, (adjacency) => adjacency.hostname)
 })
 
-const listExpected = (baseline: Baseline, hostname: string): readonly ExpectedAdjacency[] =>
+export const listExpectedAdjacencies = (baseline: Baseline, hostname: string): readonly ExpectedAdjacency[] =>
   groupExpected(baseline).get(hostname) ?? []
 
 /** `undecided` is neither a failure nor removed: the link is down, or the node's tables are unknown. */
@@ -60,7 +60,7 @@ function evaluateAdjacency(
 }
 
 function evaluateHost(snapshot: NetworkState, baseline: Baseline, source: AdjacencySource, hostname: string) {
-  const expected = listExpected(baseline, hostname).filter(({ protocol }) =>
+  const expected = listExpectedAdjacencies(baseline, hostname).filter(({ protocol }) =>
     source.protocols.includes(protocol),
   )
   if (expected.length === 0) return []

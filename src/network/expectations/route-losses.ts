@@ -1,5 +1,6 @@
-import { containsSubnet, formatIp } from '../../base/text/net/ip.ts'
+import { containsSubnet, formatIp, isInSubnet } from '../../base/text/net/ip.ts'
 import type { Row } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { formatPort } from '../cabling/ports.ts'
@@ -19,6 +20,7 @@ import {
 import { isAbandoned } from './baseline-learner.ts'
 import { createPrefixFateLookup, type PrefixFate } from './prefix-fates.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
+import { toBareAddress } from './routing-ports.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** An expected prefix, and the nodes on which it no longer works. */
@@ -61,7 +63,8 @@ export function compareExpectedRoutes(
     )
     const route = { key, vrf, prefix, ...expected, missing: new Map() }
     if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
-    const parts = listAggregateParts(route, paths, baseline)
+    const loopbacks = listLoopbackAddresses(snapshot, paths, prefix)
+    const parts = loopbacks ?? listAggregateParts(route, paths, baseline)
     if (isSwitchedOff(snapshot, route, parts, baseline)) return route
     const lookups = new Map<RoutePrefix, ReturnType<typeof createPrefixFateLookup>>()
     const findFate = (some: RoutePrefix, hostname: string) => {
@@ -103,6 +106,22 @@ function fallsThrough(paths: NetworkPaths, { vrf, prefix }: VrfPrefix, hostname:
       : prefix
     return createPrefixFateLookup(paths, used, false)({ hostname, vrf: 'default' }) === 'routed'
   })
+}
+
+/** Of an IPv6 subnet that is only on loopbacks, nothing answers but their addresses. */
+function listLoopbackAddresses(
+  snapshot: NetworkState,
+  { network }: NetworkPaths,
+  prefix: RoutePrefix,
+): RoutePrefix[] | undefined {
+  if (prefix.version === 4 || prefix.isHost) return undefined
+  const addresses = (findSubnetOwners(snapshot).get(prefix.text) ?? []).flatMap((hostname) =>
+    (snapshot.rows(addressTable, hostname) ?? [])
+      .map(({ row }) => ({ ip: toBareAddress(row), link: snapshot.findLink(hostname, row.interface) }))
+      .filter(({ ip }) => isInSubnet(prefix.text, ip)),
+  )
+  if (addresses.length === 0 || addresses.some(({ link }) => link?.type !== 'loopback')) return undefined
+  return addresses.map(({ ip }) => network.routes.registry.register(`${ip}/128`)!)
 }
 
 /** The origins of an aggregate discard all but these prefixes. Returns none for any other route. */
@@ -158,8 +177,8 @@ function isSwitchedOff(
   if (isOff(prefix)) return true
   const subnets = parts.filter((part) => !part.isHost)
   // The router's own address in a subnet has a route too.
-  const isInSubnet = (part: RoutePrefix) => subnets.some((subnet) => containsSubnet(subnet, part))
-  return subnets.length > 0 && subnets.every(isOff) && parts.every(isInSubnet)
+  const isInsideSubnet = (part: RoutePrefix) => subnets.some((subnet) => containsSubnet(subnet, part))
+  return subnets.length > 0 && subnets.every(isOff) && parts.every(isInsideSubnet)
 }
 
 /** Returns the ports that have a subnet, if it is that of a link between two routers. */

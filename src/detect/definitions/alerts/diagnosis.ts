@@ -125,6 +125,8 @@ export interface Diagnosis {
   readonly isLldp?: true
   /** Set for a drop by a VTEP that lacks its own address. */
   readonly isVtepMissing?: true
+  /** Frames end at a port that does not bridge them, so those of the other direction find no way either. */
+  readonly isUnbridged?: true
   /** Set for a drop by a full table or a connection limit, which may hit any traffic of the node. */
   readonly isLimitReached?: true
   /** Set for a drop by a packet filter. */

@@ -1,0 +1,184 @@
+/** Designs that are unusual but healthy, and faults in them that must page once. */
+
+import { describe, expect, test } from 'vitest'
+import { simulateCluster } from '../../../support/notifier/simulated-cluster.ts'
+import { listFindings } from '../../../support/query/check-findings.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
+import { centralGateway, getMac, leafSpine } from '../../query/trace/helpers.ts'
+
+/** Returns the pages of a network, and then those of a change to it. */
+async function listPages(network, changed = network) {
+  const { pages, change } = await simulateCluster(network)
+  const take = () => pages.splice(0).map(({ alert }) => `${alert.severity} ${alert.summary}`)
+  const healthy = take()
+  await change(changed, 30)
+  return { healthy, later: take() }
+}
+
+describe('one subnet in two VLANs', () => {
+  /** pc1 is in the first VLAN, pc2 in the second, and so on. */
+  function createNetwork(...vlans) {
+    const network = new FakeNetwork().node('sw')
+    network.link('sw', 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
+    for (const [i, vlan] of vlans.entries()) {
+      const pc = `pc${i + 1}`
+      const port = `swp${i + 1}`
+      network.link('sw', port, { master: 'bridge', vlans: [String(vlan)], pvid: vlan })
+      const mac = network.node(pc).link(pc, 'eth1', { type: 'eth' })
+      network.address(pc, 'eth1', `192.168.7.${i + 1}/24`).cable('sw', port, pc, 'eth1')
+      network.learned('sw', mac, port, { vlan })
+    }
+    return network
+  }
+
+  test('is no fault, but a host that moves to the other is', async () => {
+    expect(await listPages(createNetwork(7, 7, 7, 8, 8), createNetwork(7, 7, 8, 8, 8))).toEqual({
+      healthy: [],
+      later: [expect.stringMatching(/^CRITICAL .*pc3/)],
+    })
+  })
+
+  test('is a fault if one host is alone in its VLAN', async () => {
+    expect(await listFindings(createNetwork(7, 7, 7, 8), 'reachability')).not.toEqual([])
+  })
+
+  test('does not join the VLANs when a cable is no longer known', async () => {
+    const network = createNetwork(7, 7, 8, 8).drop('lldp', (one) => /pc4/.test(JSON.stringify(one)))
+    const before = await createNetwork(7, 7, 8, 8).learn()
+    const findings = await listFindings(Object.assign(network, { baseline: before.baseline }), 'reachability')
+    expect(findings.filter((text) => !text.startsWith('?'))).toEqual([])
+  })
+})
+
+describe('a BGP session on which only one end offers IPv4', () => {
+  const createNetwork = (peerName, localAddress) =>
+    leafSpine().put('bgp-details', 'leaf01', {
+      ...{ vrf: 'default', peerName, localAddress, routerId: '10.0.0.11' },
+      ...{ sentFamilies: ['ipv4Unicast', 'l2VpnEvpn'], receivedFamilies: ['l2VpnEvpn'] },
+    })
+
+  test('fails the check, and does not page, if it carries EVPN between loopbacks', async () => {
+    const network = createNetwork('10.0.0.12', '10.0.0.11')
+    expect(await listFindings(network, 'bgp')).toEqual([expect.stringContaining('ipv4Unicast (local only)')])
+    expect((await listPages(network)).healthy).toEqual([])
+  })
+
+  test('pages if it is that of a link', async () => {
+    const { healthy } = await listPages(createNetwork('swp51', null))
+    expect(healthy).toEqual([expect.stringMatching(/^ERROR .*address family mismatch/)])
+  })
+})
+
+test('hold times that differ fail the check, and do not page', async () => {
+  const session = { vrf: 'default', peerName: 'swp51', routerId: '10.0.0.11' }
+  const network = leafSpine().put('bgp-details', 'leaf01', {
+    ...session,
+    holdTime: 9,
+    configuredHoldTime: 30,
+  })
+  expect(await listFindings(network, 'bgp')).toEqual(['leaf01: Hold time mismatch (30, 9)'])
+  expect((await listPages(network)).healthy).toEqual([])
+})
+
+describe('an OSPF port without a neighbor', () => {
+  const port = { type: 'Broadcast', daemon: 'ospfd', area: '0.0.0.0', passive: false }
+  const lonely = { ...port, state: 'No neighbor', neighbors: [], neighborStates: [], neighborAddresses: [] }
+  const createNetwork = (row) =>
+    leafSpine().put('ospf', 'leaf01', { interface: 'swp1', routerId: '10.0.0.11', ...row })
+
+  test('fails the check, and does not page, if its peer runs no OSPF', async () => {
+    expect(await listFindings(createNetwork(lonely), 'ospf')).toEqual(['leaf01: No neighbor'])
+    expect((await listPages(createNetwork(lonely))).healthy).toEqual([])
+  })
+
+  test('pages if its peer runs OSPF', async () => {
+    const loopback = { ...lonely, interface: 'lo', type: 'Loopback', routerId: '10.1.1.101' }
+    const { healthy } = await listPages(createNetwork(lonely).put('ospf', 'server01', loopback))
+    expect(healthy).toEqual([expect.stringMatching(/^ERROR leaf01 swp1/)])
+  })
+
+  test('keeps its alert if it had one, whose OSPF was removed', async () => {
+    const neighbors = { neighbors: ['10.1.1.101'], neighborAddresses: ['10.1.1.101'] }
+    const { server, change } = await simulateCluster(
+      createNetwork({ ...port, ...neighbors, state: 'Full', neighborStates: ['Full'] }),
+    )
+    await change(createNetwork(lonely), 60)
+    const { alerts } = await server.ask('show', 'alerts')
+    expect(alerts.flatMap(({ conditions }) => conditions.map(({ name }) => name))).toContain('ospf')
+  })
+})
+
+describe('a discard route for an IPv6 subnet of its own node', () => {
+  function createNetwork(name, type) {
+    const network = leafSpine()
+    const prefix = '2001:db8:7::/64'
+    network.link('leaf02', 'swp7')
+    network.put('address', 'leaf02', { address: '2001:db8:7::1/64', interface: name, vrf: 'default' })
+    network.route('leaf02', '2001:db8:7::1/128', [name], { type: 'local', origin: true })
+    network.route('leaf02', prefix, type === 'unicast' ? [name] : [], { type, origin: true })
+    network.route('spine01', prefix, [`${linkLocal('leaf02', 'swp51')}: swp2`])
+    for (const router of ['leaf02', 'spine01'])
+      network.put('bgp', router, { vrf: 'default', peerName: 'swp51', state: 'established' })
+    return network
+  }
+  const discard = (name) => listPages(createNetwork(name, 'unicast'), createNetwork(name, 'blackhole'))
+
+  test('loses nothing on a loopback', async () => {
+    expect(await discard('lo')).toEqual({ healthy: [], later: [] })
+  })
+
+  test('pages on a port', async () => {
+    expect((await discard('swp7')).later).toEqual([expect.stringContaining('leaf02 drops 2001:db8:7::/64')])
+  })
+})
+
+test('a VTEP that loses the source address of two VNIs pages once', async () => {
+  const changed = centralGateway()
+    .drop('address', ({ row }) => row.address === '10.0.0.11/32')
+    .drop('route', ({ row }) => row.prefix === '10.0.0.11/32')
+  const { later } = await listPages(centralGateway(), changed)
+  expect(later.filter((page) => page.includes('does not have the address'))).toHaveLength(1)
+})
+
+test('a discard route for a loopback explains the session to it, also between neighbors', async () => {
+  const createNetwork = (state) => {
+    const network = leafSpine().route('leaf02', '10.0.0.21/32', [`${linkLocal('spine01', 'swp2')}: swp51`])
+    network.put('bgp', 'leaf02', { vrf: 'default', peerName: 'swp51', state: 'established' })
+    const session = { vrf: 'default', state, reason: state === 'failed' ? 'Hold Timer Expired' : null }
+    network.put('bgp', 'spine01', { ...session, peerName: '10.0.0.12', peerHostname: 'leaf02' })
+    return network.put('bgp', 'leaf02', { ...session, peerName: '10.0.0.21', peerHostname: 'spine01' })
+  }
+  const changed = createNetwork('failed')
+    .drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '10.0.0.12/32')
+    .route('spine01', '10.0.0.12/32', [], { type: 'unreachable', protocol: 'boot' })
+  expect(await listPages(createNetwork('established'), changed)).toEqual({
+    healthy: [],
+    later: [expect.stringContaining('spine01 drops 10.0.0.12/32')],
+  })
+})
+
+test("a gateway's switch port that leaves its bridge pages once", async () => {
+  function createNetwork(isBridged) {
+    const network = new FakeNetwork().node('gw', '10.0.0.1').node('near').node('far').node('pc').node('db')
+    network.put('bgp', 'gw', { vrf: 'default', peerName: '192.0.2.1', state: 'established' })
+    for (const name of ['near', 'far']) {
+      network.link(name, 'bridge', { type: 'bridge' })
+      network.link(name, 'swp1', { master: 'bridge' })
+      network.link(name, 'swp2', { master: name === 'near' || isBridged ? 'bridge' : null })
+    }
+    for (const [i, host] of ['pc', 'db'].entries()) {
+      const gateway = network.link('gw', `swp${i}`)
+      const mac = network.link(host, 'eth1', { type: 'eth' })
+      network.address('gw', `swp${i}`, `10.7.${i}.1/24`).address(host, 'eth1', `10.7.${i}.9/24`)
+      network.neighbor('gw', `swp${i}`, `10.7.${i}.9`, mac).neighbor(host, 'eth1', `10.7.${i}.1`, gateway)
+      network.route(host, '0.0.0.0/0', [`10.7.${i}.1: eth1`])
+    }
+    network.learned('near', getMac(network, 'pc', 'eth1'), 'swp2', { vlan: null })
+    network.cable('near', 'swp1', 'far', 'swp1').cable('gw', 'swp1', 'db', 'eth1')
+    return network.cable('near', 'swp2', 'pc', 'eth1').cable('far', 'swp2', 'gw', 'swp0')
+  }
+  expect(await listPages(createNetwork(true), createNetwork(false))).toEqual({
+    healthy: [],
+    later: [expect.stringContaining('far swp2')],
+  })
+})
