@@ -334,6 +334,8 @@ const LAB_PROGRAMS = {
   'lab/fabric/gray/load-main.ts': 'fabric-load',
   'lab/util/browser.ts': 'lab-browser',
   'lab/designs/main.ts': 'designs',
+  'lab/netlab/main.ts': 'netlab',
+  'lab/netlab/record-main.ts': 'netlab-record',
   'lab/random/main.ts': 'random',
   'lab/random/live/node-main.ts': 'random-node',
   'lab/faults/main.ts': 'faults',

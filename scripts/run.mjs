@@ -109,6 +109,7 @@ const targets = {
   'lab attack': { needs: ['system', 'bundles'], run: runs('dist/attack.js') },
   'lab designs': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/designs.js') },
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },
+  'lab netlab': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/netlab.js') },
   'lab random': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/random.js') },
   'lab record-demo': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/record-demo.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },

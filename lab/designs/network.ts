@@ -8,10 +8,10 @@ import { unpackPackages } from '../util/unpack-packages.ts'
 import { type DesignNode, type NetworkLayout, type NodeScripts, UNMANAGED_SWITCH } from './design.ts'
 
 /** Starts the daemons that are not running. There is no watchfrr, so a stopped one stays stopped. */
-const buildFrrStartScript = (daemons: readonly string[]) => `#!/bin/sh
+export const buildFrrStartScript = (daemons: readonly string[], profile = 'traditional') => `#!/bin/sh
 install -d -o frr -g frr /run/frr
 for name in zebra staticd ${daemons.join(' ')}; do
-  kill -0 "$(cat /run/frr/$name.pid)" || /usr/lib/frr/$name --daemon --profile traditional --vty_port 0
+  kill -0 "$(cat /run/frr/$name.pid)" || /usr/lib/frr/$name --daemon --profile ${profile} --vty_port 0
 done </dev/null >/dev/null 2>&1
 vtysh --boot
 `
@@ -21,7 +21,7 @@ export const deriveMac = (name: string): string =>
   `02${createHash('md5').update(name).digest('hex').slice(0, 10).replace(/../g, ':$&')}`
 
 /** The mount is private to the node. */
-const hidePrograms = (...paths: string[]) => paths.map((path) => `mount --bind /dev/null ${path}`)
+export const hidePrograms = (...paths: string[]) => paths.map((path) => `mount --bind /dev/null ${path}`)
 
 /** The nodes of a design. One more node holds the unmanaged switches. */
 export class DesignNetwork {

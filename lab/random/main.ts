@@ -99,7 +99,12 @@ async function runSeeds(options: RandomLabOptions): Promise<number> {
   const out =
     options.out === undefined ? mkdtempSync(join(tmpdir(), 'netq-random-')) : resolveArgument(options.out)
   mkdirSync(out, { recursive: true })
-  if (options.kernel && !IS_IN_GUEST) return runInGuest(options, { ...environment, out, signal, print })
+  if (options.kernel && !IS_IN_GUEST) {
+    const { seed, networks, changes } = options
+    const args = Object.entries({ seed, networks, changes, out }).map(([name, value]) => `--${name}=${value}`)
+    const program = { bundle: 'random.js', args: ['--kernel', ...args] }
+    return runInGuest(program, { ...environment, out, signal, print })
+  }
   const plans = Array.from({ length: options.networks }, (_, i) =>
     createPlan(options.seed + i, options.kernel),
   )

@@ -24,10 +24,14 @@ export interface NodeFacts {
    * and to the routers.
    */
   readonly takesBulkProbes?: true
+  /** The tables that its agent declares as not provided. */
+  readonly notProvided?: readonly string[]
 }
 
 export interface NetworkFacts {
   readonly nodes: readonly NodeFacts[]
+  /** Set if only small pings are sent. All those of the healthy network are then traced. */
+  readonly hasOnlyPings?: true
 }
 
 /** `<kind> <source address> <destination address>` */

@@ -1,4 +1,5 @@
 import { getVersion, offsetIp } from '../network/draft.ts'
+import type { NetworkFacts } from '../recording.ts'
 import { type ChangeFamily, readJson } from './candidate.ts'
 
 export interface KernelInterface {
@@ -9,6 +10,18 @@ export interface KernelInterface {
     readonly prefixlen: number
     readonly scope: string
   }[]
+}
+
+/** Lists the endpoints that a node no longer has on an interface that is up. */
+export function findWithdrawn(
+  { nodes }: NetworkFacts,
+  node: string,
+  interfaces: readonly KernelInterface[],
+): string[] {
+  const present = interfaces
+    .filter(({ flags }) => flags.includes('LOWER_UP'))
+    .flatMap(({ addr_info: addresses }) => addresses.map(({ local }) => local))
+  return nodes.find(({ name }) => name === node)!.endpoints.filter((ip) => !present.includes(ip))
 }
 
 export const addressChanges: ChangeFamily = {

@@ -31,7 +31,8 @@ export const routeChanges: ChangeFamily = {
   name: 'route',
   weight: 22,
   async list(inspector) {
-    const versions = inspector.node.endpoints.map(getVersion)
+    const remoteVersions = inspector.remoteEndpoints.map(getVersion)
+    const versions = inspector.node.endpoints.map(getVersion).filter((one) => remoteVersions.includes(one))
     return (await Promise.all(versions.map((version) => listRouteChanges(inspector, version)))).flat()
   },
 }

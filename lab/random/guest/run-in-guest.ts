@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path'
 import { quoteForShell } from '../../../src/base/platform/install-location.ts'
 import { ensureUmlImage, findUmlBlocker } from '../../machines/uml/image.ts'
 import { UmlMachine } from '../../machines/uml/machine.ts'
-import type { RandomLabOptions } from '../options.ts'
 import { GUEST_VARIABLE } from './environment.ts'
 
 /** Each of up to 12 nodes runs Node and FRR. */
@@ -18,6 +17,16 @@ mkdir $TMPDIR
 mount -t tmpfs tmpfs $TMPDIR
 echo $$ >${PID_FILE}`
 
+interface GuestProgram {
+  /** The name of a bundle in dist. */
+  readonly bundle: string
+  readonly args: readonly string[]
+  /** More directories that it reads. */
+  readonly inputs?: readonly string[]
+  /** A shell script that runs first. */
+  readonly setup?: string
+}
+
 interface GuestRun {
   readonly checkout: string
   /** An existing directory. It is the only one that the guest may write to. */
@@ -26,9 +35,9 @@ interface GuestRun {
   print(line: string): void
 }
 
-/** Boots the lab's own kernel, runs the seeds in it with this same program, and returns its exit status. */
+/** Boots the lab's own kernel, runs a program of the lab in it, and returns its exit status. */
 export async function runInGuest(
-  { seed, networks, changes }: RandomLabOptions,
+  { bundle, args, inputs = [], setup = '' }: GuestProgram,
   { checkout, out, signal, print }: GuestRun,
 ): Promise<number> {
   const blocker = findUmlBlocker()
@@ -41,16 +50,13 @@ export async function runInGuest(
     print('Booting User-mode Linux.')
     await machine.boot()
     const programs = [checkout, realpathSync(join(checkout, 'node_modules')), dirname(process.execPath)]
-    for (const directory of programs) await machine.share(directory, 'ro')
+    for (const directory of [...programs, ...inputs]) await machine.share(directory, 'ro')
     await machine.share(out, 'rw')
     if (signal.aborted) return 1
     signal.addEventListener('abort', () => void machine.script(`kill $(cat ${PID_FILE})`))
-    const options = Object.entries({ seed, networks, changes, out }).map(
-      ([name, value]) => `--${name}=${value}`,
-    )
-    const argv = [process.execPath, join(checkout, 'dist/random.js'), '--kernel', ...options]
+    const argv = [process.execPath, join(checkout, 'dist', bundle), ...args]
     const { status, err } = await machine.stream(
-      `${SETUP_SCRIPT}\nexec ${argv.map(quoteForShell).join(' ')}`,
+      `${SETUP_SCRIPT}\n${setup}\nexec ${argv.map(quoteForShell).join(' ')}`,
       print,
     )
     if (!machine.on) throw new Error(`User-mode Linux exited:\n${machine.console().slice(-2000)}`)

@@ -13,7 +13,7 @@ const MACHINE_TABLES = [
 ]
 
 /** Only a change on the node itself affects these. */
-const LOCAL_TABLE_NAMES = [
+export const LOCAL_TABLE_NAMES = [
   'config',
   'config-order',
   'filter',

@@ -10,7 +10,7 @@ import { LabNetwork } from '../../cluster/netns.ts'
 import { DesignNetwork } from '../../designs/network.ts'
 import { SERVER } from '../../designs/server.ts'
 import { removeFolder, runCleanups } from '../../util/cleanup.ts'
-import type { KernelInterface } from '../changes/addresses.ts'
+import { findWithdrawn } from '../changes/addresses.ts'
 import { buildNetwork } from '../network/build.ts'
 import { type NetworkPlan, toRouterName } from '../network/plan.ts'
 import type { Change, NetworkFacts, Probe } from '../recording.ts'
@@ -138,13 +138,8 @@ export class LiveNetwork {
     return this.clients.get(node)!.call('read', script)
   }
 
-  /** Lists the endpoints that a node no longer has on an interface that is up. */
   async listWithdrawn(node: string): Promise<string[]> {
-    const interfaces = JSON.parse(await this.read(node, 'ip -j address')) as KernelInterface[]
-    const present = interfaces
-      .filter(({ flags }) => flags.includes('LOWER_UP'))
-      .flatMap(({ addr_info: addresses }) => addresses.map(({ local }) => local))
-    return this.facts.nodes.find(({ name }) => name === node)!.endpoints.filter((ip) => !present.includes(ip))
+    return findWithdrawn(this.facts, node, JSON.parse(await this.read(node, 'ip -j address')))
   }
 
   async remove(): Promise<void> {

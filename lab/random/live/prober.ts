@@ -47,16 +47,21 @@ export async function listUnanswered({ probes, vrf }: ProbeRequest): Promise<Pro
   return (await Promise.all(results)).flat()
 }
 
-async function ping(
+/**
+ * Returns the targets that answer.
+ * @param inside the command prefix that enters the sender, unless this process runs there
+ */
+export async function ping(
   from: string,
   targets: readonly string[],
   isLarge: boolean,
   vrf?: string,
+  inside: readonly string[] = [],
 ): Promise<string[]> {
   const timing = ['--interval=0', '--backoff=1', `--timeout=${TIMEOUT_MS}`, `--retry=${ATTEMPTS - 1}`]
   const size = isLarge ? [`--size=${LARGE_PAYLOAD_BYTES}`] : []
   const source = [`--src=${from}`, ...(vrf ? [`--iface=${vrf}`] : [])]
-  const argv = ['fping', '--alive', ...timing, ...size, ...source, ...targets]
+  const argv = [...inside, 'fping', '--alive', ...timing, ...size, ...source, ...targets]
   // fping also exits with an error if a target is silent, or if the source address is gone.
   const command = { argv, toEmptyOutput: (output: string) => output }
   const result = await execCommand(command, 60_000, new AbortController().signal)

@@ -6,9 +6,22 @@ import type { AgentReport, Change, ChangeEffect, NetworkState, Probe, Trial } fr
 import { classifyChange } from '../score/packets.ts'
 import type { LiveNetwork } from './live-network.ts'
 
+export type RecordedNetwork = Pick<
+  LiveNetwork,
+  | 'plan'
+  | 'facts'
+  | 'unanswered'
+  | 'apply'
+  | 'waitForEffect'
+  | 'probeOtherPaths'
+  | 'repair'
+  | 'collect'
+  | 'listWithdrawn'
+>
+
 /** Records one trial: what each agent would send, and what the packets did. */
 export class TrialRecorder {
-  private readonly network: LiveNetwork
+  private readonly network: RecordedNetwork
   private readonly differs: ReadonlyMap<string, RowDiffer>
   /** The latest rows of each agent, with which the next trial can begin. */
   private readonly latest: Map<string, Collection>
@@ -17,7 +30,7 @@ export class TrialRecorder {
   /** The pings that the changes so far lose only on other ECMP paths. */
   private lostOnOtherPaths: readonly Probe[] = []
 
-  private constructor(network: LiveNetwork, latest: Map<string, Collection>) {
+  private constructor(network: RecordedNetwork, latest: Map<string, Collection>) {
     const { plan, facts, unanswered } = network
     this.network = network
     this.latest = latest
@@ -27,7 +40,7 @@ export class TrialRecorder {
   }
 
   /** @param previous a trial that has repaired this network */
-  static async begin(network: LiveNetwork, previous?: TrialRecorder): Promise<TrialRecorder> {
+  static async begin(network: RecordedNetwork, previous?: TrialRecorder): Promise<TrialRecorder> {
     if (previous) return new TrialRecorder(network, previous.latest)
     const agents = network.facts.nodes.filter(({ hasAgent }) => hasAgent)
     const collections = agents.map(async ({ name }) => [name, await network.collect(name)] as const)

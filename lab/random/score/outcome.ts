@@ -49,6 +49,7 @@ export interface TrialScore {
     readonly class: ChangeClass
     readonly isLoss: boolean
     readonly isPaged: boolean
+    readonly pages: readonly string[]
     /** True if it happens behind a router without an agent. */
     readonly isHidden: boolean
   }[]

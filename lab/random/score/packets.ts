@@ -13,7 +13,8 @@ import {
 } from '../recording.ts'
 
 /** Lists the probes that a node sends: all kinds to the other endpoints, and pings to the other addresses. */
-export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] {
+export function listProbes({ nodes, hasOnlyPings }: NetworkFacts, source: NodeFacts): Probe[] {
+  const kinds = hasOnlyPings ? ['ping'] : PROBE_KINDS
   const others = source.isOutside ? [] : nodes.filter((node) => node !== source)
   const sendsBulk = source.takesBulkProbes && source.hasAgent
   const bulkTargets = sendsBulk ? others.flatMap(listBulkTargets) : []
@@ -24,7 +25,7 @@ export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] 
     const addresses = others.flatMap((node) => node.otherAddresses)
     return [
       ...toProbes('ping', addresses),
-      ...PROBE_KINDS.flatMap((kind) => toProbes(kind, kind === 'bulk' ? bulkTargets : endpoints)),
+      ...kinds.flatMap((kind) => toProbes(kind, kind === 'bulk' ? bulkTargets : endpoints)),
     ]
   })
 }

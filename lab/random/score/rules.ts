@@ -7,7 +7,7 @@ import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer }
 import { type Failure, HIDDEN_ROUTER } from './outcome.ts'
 import { isEndpointPing, listEndpointProbes, listEnds } from './packets.ts'
 
-const describeAlert = ({ severity, summary }: AlertAnswer) => `${severity} ${summary}`
+export const describeAlert = ({ severity, summary }: AlertAnswer) => `${severity} ${summary}`
 
 export function describeTrace({ verdict, reason, isReply }: TraceAnswer): string {
   return reason ? `${isReply ? 'reply ' : ''}${verdict} (${reason.code})` : verdict

@@ -27,6 +27,7 @@ import {
   type PacketVerdict,
 } from './packets.ts'
 import {
+  describeAlert,
   describeTrace,
   listPages,
   listWorseChecks,
@@ -79,7 +80,9 @@ export class TrialScorer {
     // An alert that is pending for what was learned last would fire soon.
     const [alert] = await readAlerts(this.server, true)
     this.add('healthy alerts', toAlertFailure('healthy-page', alert))
-    await this.scoreTraces(this.trial.healthy, this.sample(listEndpointProbes(this.trial.facts), 'healthy'))
+    const { facts, healthy } = this.trial
+    const probes = listEndpointProbes(facts)
+    await this.scoreTraces(healthy, facts.hasOnlyPings ? probes : this.sample(probes, 'healthy'))
   }
 
   /** @param apply makes the change. If it returns no effect, nothing is scored. */
@@ -105,6 +108,7 @@ export class TrialScorer {
       class: packets.class,
       isLoss: packets.lost.length > 0,
       isPaged: pages.length > 0,
+      pages: pages.map(describeAlert),
       isHidden: isBehindHiddenRouter(this.trial, change, packets.lost),
     })
     if (impact) {

@@ -13,7 +13,7 @@ import {
 } from './outcome.ts'
 import { CHANGE_CLASSES } from './packets.ts'
 
-const formatShare = (count: number, total: number) =>
+export const formatShare = (count: number, total: number) =>
   total > 0 ? `${((100 * count) / total).toFixed(1)} %` : '-'
 
 /** The questions by which paging is rated. */

@@ -42,6 +42,8 @@ export class MemoryStore implements StoreReader {
   /** The simulated clock, in epoch milliseconds. */
   now: number
   alertOverview: AlertOverview = { alerts: [] }
+  /** Table names, by hostname. */
+  readonly notProvided = new Map<string, readonly string[]>()
   readonly log: ChangeLogEntry[] = []
   readonly historyPath: string
   private readonly folder = mkdtempSync(join(tmpdir(), 'h-'))
@@ -129,7 +131,9 @@ export class MemoryStore implements StoreReader {
     const { startedAt, now } = this
     return this.hostnames.filter(matches).map((hostname) => {
       const unreadable = this.unreadable.get(hostname)
+      const notProvided = this.notProvided.get(hostname)
       const info = {
+        ...(notProvided && { notProvided }),
         ...{ version: VERSION, protocol: PROTOCOL_VERSION, systemStart: startedAt, agentStart: startedAt },
         ...{ spooledBatches: 0, spooledBytes: 0, heartbeatMs: 30_000, ...(unreadable && { unreadable }) },
       }

@@ -67,8 +67,10 @@ export class SimulatedServer implements ScoredServer {
   private changedAt = 0
   private plannedChange: PlannedChange | undefined
 
-  private constructor({ recordedAt, healthy }: Trial) {
+  private constructor({ recordedAt, healthy, facts }: Trial) {
     const store = new MemoryStore(recordedAt + CLOCK_LEAD_MS, healthy.reports)
+    for (const { name, notProvided } of facts?.nodes ?? [])
+      if (notProvided) store.notProvided.set(name, notProvided)
     this.store = store
     this.history = new LocalHistory(store.historyPath, 'ts01')
     this.alertStore = new MemoryAlertStore(store)
