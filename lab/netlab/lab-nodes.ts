@@ -21,8 +21,8 @@ mount --bind /proc/sys/net /proc/sys/net
 mount -o remount,bind,ro /proc/sys`
 
 /**
- * The nodes and links of a generated lab. The network namespace of this process stands for the lab's host, and
- * gets the bridges, so it must be a new one.
+ * The nodes and links of a generated lab. The network namespace of this process stands for the lab's host,
+ * and gets the bridges, so it must be a new one.
  */
 export class LabNodes {
   private readonly lab: GeneratedLab
@@ -49,7 +49,7 @@ export class LabNodes {
     return node
   }
 
-  /** Builds the lab and runs its scripts. Returns the lines that FRR rejected, and the scripts that failed. */
+  /** Builds the lab and runs its scripts. Returns notes, such as the lines that FRR rejected. */
   async create(): Promise<string[]> {
     for (const node of this.lab.nodes) this.writeFiles(node)
     await Promise.all(this.nodes.values().map((node) => node.create()))
