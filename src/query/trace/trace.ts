@@ -202,7 +202,7 @@ const getLastAgentHost = ({ hops, end }: TracePath) =>
 
 /**
  * While the rule for the table `local` comes first, Linux takes a packet from a VRF for an address of the
- * default VRF. It answers a ping through the VRF that received it.
+ * default VRF. It answers an IPv4 ping through the VRF that received it.
  */
 function findEchoVrf(
   network: ForwardingView,
@@ -253,7 +253,7 @@ export async function traceReturn(
       const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
       const result = await traceForward(network, {
         ...request,
-        ...findEchoVrf(network, reply.paths, packet),
+        ...(version === 4 && findEchoVrf(network, reply.paths, packet)),
         ...(exits.length > 0 ? { exits } : repliers.length > 0 && { hostnames: repliers }),
       })
       const checked = result.paths.map((path) => checkReplyEnd(path, reply.paths, normalizeIp(to.ip)))
