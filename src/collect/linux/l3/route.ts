@@ -1,4 +1,5 @@
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import { isLinkLocal } from '../../../base/text/net/ip.ts'
 import type {
   JsonObject,
   KernelEvent,
@@ -71,7 +72,7 @@ interface RouteContext {
 /**
  * Of several IPv4 routes with one metric, the kernel uses the first that is alive. For example, a new bridge
  * with 10.20.0.254/24 takes nothing from an older static route to 10.20.0.0/24. Only default routes are tried
- * in turn.
+ * in turn. So it is with IPv6 routes without a gateway, as of a port and of its VRRP interface.
  * @param items in the kernel's order
  */
 function findShadowedRoutes(
@@ -79,7 +80,9 @@ function findShadowedRoutes(
   items: readonly JsonObject[],
   objects: NexthopObjects,
 ): Set<JsonObject> {
-  if (items.length < 2 || prefix.includes(':') || prefix === '0.0.0.0/0') return new Set()
+  if (items.length < 2 || prefix === '0.0.0.0/0') return new Set()
+  const hasGateways = () => items.some((item) => getHops(item, objects).some(hasGateway))
+  if (prefix.includes(':') && (isLinkLocal(prefix) || hasGateways())) return new Set()
   const isAlive = (item: JsonObject) =>
     getHops(item, objects).some((hop) => !getStringList(hop, 'flags').includes('dead'))
   const groups = Map.groupBy(items, (item) => `${getRouteIdentity(item)} ${getRouteType(item)}`)

@@ -47,6 +47,13 @@ it('marks the IPv4 routes that an earlier one with the same metric shadows', () 
   expect(parseNexthop('192.0.2.1: swp1 (shadowed)')).toMatchObject({ isDead: true })
 })
 
+it('marks the later of two IPv6 routes without a gateway, unless they are link-local', () => {
+  const buildRows = linuxRouteTable.incremental!.createRowBuilder([], [])
+  const listHops = (prefix: string) => buildRows(prefix, [{ dev: 'swp1' }, { dev: 'vrrp6' }])[0]!.nexthops
+  expect(listHops('2001:db8::/64')).toEqual(['swp1', 'vrrp6 (shadowed)'])
+  expect(listHops('fe80::/64')).toEqual(['swp1', 'vrrp6'])
+})
+
 it('requests a dump when an event is ambiguous', () => {
   // The new route may come before or after the other.
   expect(applyEvent([a], kernelEvent('added', b))).toBeUndefined()
