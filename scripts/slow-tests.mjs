@@ -110,7 +110,6 @@ export const SLOW_TESTS_BY_SOURCE = {
     'system/lab/faults/run',
   ],
   'src/tables/': TABLES,
-  'src/watch/': ['system/watch/'],
   'web/': CONSOLE,
   'bench/': ['system/lab/bench'],
   'lab/attack/': ['system/lab/attack/'],
@@ -133,7 +132,7 @@ const SOURCES_OF_MACHINE_TESTS = [
   'src/app/container/',
   'scripts/deb',
   'scripts/image',
-  'src/watch/',
+  'src/agent/watch/',
   'test/machines/',
 ]
 

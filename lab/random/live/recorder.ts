@@ -1,7 +1,7 @@
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
+import type { Collection } from '../../../src/agent/watch/nodes/snapshot-collector.ts'
 import { splitPayloadLines } from '../../../src/base/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import type { Collection } from '../../../src/watch/nodes/snapshot-collector.ts'
 import type { AgentReport, Change, ChangeEffect, NetworkState, Probe, Trial } from '../recording.ts'
 import { classifyChange } from '../score/packets.ts'
 import type { LiveNetwork } from './live-network.ts'

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { type NamespaceEntry, stayInNamespaces } from '../../base/platform/native/ffi.ts'
 
-/** How the sources reach a node. An agent runs on its node, and `netq watch lab` outside (src/watch). */
+/** How the sources reach a node. An agent runs on its node, and `netq watch lab` outside. */
 export interface NodeAccess {
   /** Wraps each call that starts a program, opens a netlink socket, or reads /proc, /sys or /etc. */
   readonly enter: NamespaceEntry

@@ -4,10 +4,10 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { resolveLabDirectories, resolveLabPaths, STATE_FILE } from '../../agent/definitions/lab-paths.ts'
+import { WATCH_LAB_SUMMARY, WATCH_LAB_USAGE } from '../../agent/definitions/watch-options.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
 import { listDirectory, readFileIfExists } from '../../base/platform/files.ts'
-import { WATCH_LAB_SUMMARY, WATCH_LAB_USAGE } from '../../watch/definitions/command-options.ts'
-import { resolveLabDirectories, resolveLabPaths, STATE_FILE } from '../../watch/definitions/lab-paths.ts'
 import type { CliCommand } from '../core/command.ts'
 import { hasDemo } from './demo.ts'
 

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { WATCH_LAB_OPTIONS } from '../../agent/definitions/watch-options.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
 import type { CompletionNames, QueryRequest } from '../../base/protocol/local-api.ts'
@@ -8,7 +9,6 @@ import { notifierNamesRoute } from '../../notifier/definitions/routes.ts'
 import { runQueryRoute } from '../../query/definitions/routes.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../query/definitions/specs.ts'
 import { ALL_SITES } from '../../settings/sites/site-query.ts'
-import { WATCH_LAB_OPTIONS } from '../../watch/definitions/command-options.ts'
 import { hasDemo } from '../commands/demo.ts'
 import {
   isWatchLabCommand,

@@ -70,7 +70,7 @@ const allowedImports: Record<string, readonly string[]> = {
   notifier: [...DAEMON, 'base/http'],
   history: [...DAEMON, 'base/http'],
   stats: [...DAEMON, 'base/http'],
-  watch: [...DAEMON, 'agent', 'collect', 'cli', 'base/http'],
+  'agent/watch': [...DAEMON, 'agent', 'collect', 'cli', 'base/http'],
   poller: [...DAEMON, 'agent', 'collect', 'base/http'],
   agent: [...DAEMON, 'collect', 'base/http'],
   collect: [...PURE, 'base/platform'],
@@ -191,17 +191,17 @@ describe('imports', () => {
   })
 })
 
-it('src has at most 19 directories, and its README explains each', () => {
+it('src has at most 18 directories, and its README explains each', () => {
   const entries = readdirSync(join(root, 'src'), { withFileTypes: true })
   const directories = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
   const readme = readFileSync(join(root, 'src/README.md'), 'utf8')
-  expect(directories.length).toBeLessThanOrEqual(19)
+  expect(directories.length).toBeLessThanOrEqual(18)
   expect(directories.filter((name) => !readme.includes(`| \`${name}\` |`))).toEqual([])
 })
 
 describe('single responsibility', () => {
-  it('only the agent and the lab watcher load the table parsers', () => {
-    const agent = /^src\/(collect\/linux\/|agent\/|watch\/nodes\/|app\/netq-agent\.ts$)/
+  it('only the agent loads the table parsers', () => {
+    const agent = /^src\/(collect\/linux\/|agent\/|app\/netq-agent\.ts$)/
     const others = imports.filter(({ from, to }) => to.startsWith('src/collect/linux/') && !agent.test(from))
     expect(others.filter(({ from }) => !from.startsWith('lab/')).map(({ where }) => where)).toEqual([])
   })

@@ -17,7 +17,7 @@ const EXEMPT =
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
-  'src/watch/discovery/data-plane.ts': {
+  'src/agent/watch/discovery/data-plane.ts': {
     why: "the names of containerlab's kinds, and of images and processes",
     literals: ['*'],
   },

@@ -1,0 +1,256 @@
+import { once } from 'node:events'
+import { appendFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { succeeds } from '../../base/attempt.ts'
+import { requireServiceSecrets } from '../../base/config/secrets.ts'
+import { UserError } from '../../base/messages/exit-status.ts'
+import { startLoop } from '../../base/platform/daemon/daemon.ts'
+import { ShutdownHooks } from '../../base/platform/daemon/shutdown-hooks.ts'
+import { readFileIfExists } from '../../base/platform/files.ts'
+import { errorMessage, type Logger, type LogLevel } from '../../base/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../base/platform/paths.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
+import { CONSOLE_PORT } from '../../console/definitions/console-api.ts'
+import { ALERT_KEY_PREFIX } from '../../detect/definitions/alerts/alert.ts'
+import { CONVERGENCE_MS, STEP_MS } from '../../detect/definitions/alerts/timing.ts'
+import { REDIS_PORT } from '../../store/client/constants.ts'
+import { createReaderConnection } from '../../store/client/local-connection.ts'
+import { formatClusterField, parseStoredAlerts, scanObserved } from '../../store/read/alerts.ts'
+import { type LabPaths, resolveLabPaths } from '../definitions/lab-paths.ts'
+import { AlertReporter } from './alert-reporter.ts'
+import { DeviceEnroller } from './device-enroller.ts'
+import type { LabInventory, LabScanner } from './discovery/containerlab.ts'
+import { LabDirectory } from './lab-directory.ts'
+import { LabWatcher } from './nodes/lab-watcher.ts'
+import { issueOneTimeLogin } from './server/one-time-login.ts'
+import { enterPrivateNetwork, type PrivateNetwork } from './server/private-network.ts'
+import { createServerCommandRunner, type ServerCommandRunner } from './server/server-commands.ts'
+import { ServerProcess } from './server/server-process.ts'
+import { TcpRelay } from './server/tcp-relay.ts'
+import { formatCommandHints, formatConsoleAccess, formatRootCommand, listInventoryNotes } from './texts.ts'
+
+const LOOPBACK = '127.0.0.1'
+const POLL_INTERVAL_MS = 250
+const DEVICE_INTERVAL_MS = 2000
+/** Only ends a hang. */
+const SERVER_START_TIMEOUT_MS = 120_000
+const FIRST_REPORTS_TIMEOUT_MS = 60_000
+const STOP_TIMEOUT_MS = 30_000
+const LOG_EXCERPT_LINES = 15
+
+export interface LabSessionOptions {
+  readonly name: string
+  readonly port: number
+  readonly keepsHistory: boolean
+  readonly scanner: LabScanner
+  readonly env: NodeJS.ProcessEnv
+  /** Prints text for the user. It must not throw, even if the terminal is gone. */
+  readonly print: (text: string) => void
+}
+
+/** One run of `netq watch lab`: the throwaway server, the agents, and what the terminal shows of them. */
+export class LabSession {
+  private readonly options: LabSessionOptions
+  private readonly paths: InstallPaths
+  private readonly files: LabPaths
+  private readonly log: Logger
+  private readonly run: ServerCommandRunner
+  private readonly shutdownHooks = new ShutdownHooks()
+  private readonly failure = new AbortController()
+  private watcher: LabWatcher | undefined
+  private inventory: LabInventory | undefined
+  private notes: readonly string[] = []
+  private isReady = false
+
+  constructor(options: LabSessionOptions) {
+    this.files = resolveLabPaths(options.name, options.env)
+    const { root, log } = this.files
+    this.options = options
+    this.paths = resolvePaths(root)
+    this.log = createFileLog(log)
+    this.run = createServerCommandRunner(root)
+  }
+
+  /** Aborts, with the error as its reason, if the server fails. */
+  get failed(): AbortSignal {
+    return this.failure.signal
+  }
+
+  /** Resolves once the nodes have reported. Call `stop` even if it rejects, as it does when interrupted. */
+  async start(interrupted: AbortSignal): Promise<void> {
+    const { name, keepsHistory, env, print } = this.options
+    const { paths, log, shutdownHooks } = this
+    const signal = AbortSignal.any([interrupted, this.failed])
+    const { nodes } = await this.scan()
+    const port = await this.listenForConsole()
+    const directory = new LabDirectory(name, port, keepsHistory, env)
+    shutdownHooks.add('files', () => directory.remove())
+    print(`Starting a server for the lab ${name}, which has ${pluralize(nodes.length, 'running node')}.\n`)
+    const network = await enterPrivateNetwork()
+    const server = await this.startServer(signal)
+    const watcher = new LabWatcher({
+      listNodes: async () => (await this.scan()).nodes,
+      server: LOOPBACK,
+      port: REDIS_PORT,
+      directory: join(paths.root, 'agents'),
+      bridgePid: network.hostThreadId,
+      log,
+    })
+    shutdownHooks.add('agents', () => watcher.stop())
+    this.watcher = watcher
+    // `check all` does not pass before the first backup, and reports a failure of it.
+    const backup = this.run('config', 'ts', 'backup').catch((error) => log.warning(errorMessage(error)))
+    await Promise.race([Promise.all([watcher.start(), backup]), once(signal, 'abort')])
+    signal.throwIfAborted()
+    const silent = await this.waitForReports(watcher, signal)
+    server.startAlerting()
+    // By itself, the baseline expects a path only after two minutes.
+    const baselineProblem = await this.run('learn', 'baseline').then(() => undefined, errorMessage)
+    await this.scan()
+    signal.throwIfAborted()
+    const problems = [
+      ...(silent.length > 0 ? [`No report yet from ${silent.join(', ')}; see ${this.files.log}`] : []),
+      ...(baselineProblem === undefined ? [] : [`The baseline is not learned yet: ${baselineProblem}`]),
+    ]
+    const sections = [
+      formatConsoleAccess(port, issueOneTimeLogin(paths), env),
+      formatCommandHints(formatRootCommand(env), name, nodes.find((one) => one.dataPlane === 'linux')?.name),
+      [...this.notes, ...problems].map((line) => `${toPrintable(line)}\n`).join(''),
+    ]
+    print(`\n${sections.filter(Boolean).join('\n')}\n`)
+    this.isReady = true
+    this.startLoops(network)
+  }
+
+  /** Never rejects. */
+  stop(): Promise<void> {
+    this.isReady = false
+    // The end of the server is no failure from now on.
+    this.failure.abort()
+    const warning = (message: string) => this.options.print(`netq: ${message}\n`)
+    return this.shutdownHooks.runAll({ ...this.log, warning }, STOP_TIMEOUT_MS)
+  }
+
+  private async listenForConsole(): Promise<number> {
+    const { port } = this.options
+    // Until this process has left the host's network, the console's port is that of an installed netq.
+    const relay = new TcpRelay(() => (this.isReady ? connect(CONSOLE_PORT, LOOPBACK) : undefined))
+    this.shutdownHooks.add('console port', () => relay.close())
+    return relay.listen(LOOPBACK, port).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EADDRINUSE') throw error
+      throw new UserError(`port ${port} is in use. Nothing was started. Choose another, or omit --port`)
+    })
+  }
+
+  private async startServer(signal: AbortSignal): Promise<ServerProcess> {
+    const notice = `This is a throwaway server, which watches the lab ${this.options.name}.`
+    const server = new ServerProcess(this.paths.root, this.files.serverLog, notice)
+    this.shutdownHooks.add('server', () => server.stop())
+    void server.ended.then(() => this.fail('the server has ended'))
+    const deadline = performance.now() + SERVER_START_TIMEOUT_MS
+    while (!(await this.listFreshAgents())) {
+      if (performance.now() > deadline) this.fail('the server does not answer')
+      await sleep(POLL_INTERVAL_MS)
+      signal.throwIfAborted()
+    }
+    return server
+  }
+
+  /** Resolves to the nodes that have not reported in time. */
+  private async waitForReports(watcher: LabWatcher, signal: AbortSignal): Promise<string[]> {
+    const deadline = performance.now() + FIRST_REPORTS_TIMEOUT_MS
+    for (;;) {
+      const fresh = (await this.listFreshAgents()) ?? []
+      const silent = watcher.hostnames.filter((name) => !fresh.includes(name))
+      if (silent.length === 0 || performance.now() > deadline) return silent
+      await sleep(POLL_INTERVAL_MS)
+      signal.throwIfAborted()
+    }
+  }
+
+  /** Resolves to undefined if the server does not answer. */
+  private async listFreshAgents(): Promise<string[] | undefined> {
+    const text = await this.run('show', 'agents', 'json').catch(() => undefined)
+    if (text === undefined) return undefined
+    const { agents } = JSON.parse(text) as { agents: { hostname: string; status: string }[] }
+    return agents.filter(({ status }) => status === 'Fresh').map(({ hostname }) => hostname)
+  }
+
+  private startLoops(network: PrivateNetwork): void {
+    const { paths, log, shutdownHooks, run } = this
+    const secrets = () => requireServiceSecrets(paths)
+    const store = createReaderConnection({ paths, secrets, commandMs: 5000 })
+    shutdownHooks.add('Redis connection', () => store.close())
+    const alerts = new AlertReporter()
+    startLoop({ log, shutdownHooks }, 'alerts', async () => {
+      const rows = await store.read((handle) =>
+        scanObserved(handle, formatClusterField(`${ALERT_KEY_PREFIX}*`)),
+      )
+      for (const line of alerts.update(parseStoredAlerts(rows), Date.now())) this.report(line)
+      return STEP_MS
+    })
+    // A lab that was deployed a moment ago is still converging.
+    const relearn = setTimeout(() => run('learn', 'baseline').catch(() => {}), CONVERGENCE_MS)
+    shutdownHooks.add('baseline', () => clearTimeout(relearn))
+    const devices = new DeviceEnroller({ network, run, report: (line) => this.report(line) })
+    startLoop({ log, shutdownHooks }, 'devices', async (signal) => {
+      await devices.update(this.inventory?.pollable ?? [], signal)
+      return DEVICE_INTERVAL_MS
+    })
+    // Before the loop is stopped, so that it does not wait for a device.
+    shutdownHooks.add('connections to devices', () => devices.close())
+  }
+
+  /** Lists the nodes, and reports what has changed about those that netq cannot see. */
+  private async scan(): Promise<LabInventory> {
+    const { scanner, name, env } = this.options
+    try {
+      this.inventory = await scanner.scan()
+      this.setNotes([
+        ...listInventoryNotes(this.inventory, `${formatRootCommand(env)} --lab ${name}`),
+        ...[...(this.watcher?.problems ?? [])].map(([node, problem]) => `${node} cannot be read: ${problem}`),
+      ])
+      return this.inventory
+    } catch (error) {
+      const note = `Nodes that start now are not seen: ${errorMessage(error)}`
+      if (!this.notes.includes(note)) this.setNotes([...this.notes, note])
+      throw error
+    }
+  }
+
+  private setNotes(notes: readonly string[]): void {
+    for (const note of notes) if (!this.notes.includes(note)) this.report(note)
+    this.notes = notes
+  }
+
+  private report(line: string): void {
+    if (this.isReady) this.options.print(`${new Date().toTimeString().slice(0, 8)} ${toPrintable(line)}\n`)
+  }
+
+  /** The logs are removed with the rest, so their end is printed first. */
+  private fail(problem: string): void {
+    if (this.failed.aborted) return
+    const lines = [this.paths.logs.redis, this.files.serverLog].flatMap((file) =>
+      (readFileIfExists(file) ?? '').trimEnd().split('\n').slice(-LOG_EXCERPT_LINES),
+    )
+    this.options.print(`\n${lines.map(toPrintable).join('\n')}\n`)
+    this.failure.abort(new Error(`${problem}; the end of its logs is above. The lab was not changed`))
+  }
+}
+
+/** The agents' messages would bury the alerts in the terminal. */
+function createFileLog(file: string): Logger {
+  const createWriter = (level: LogLevel) => (message: string) => {
+    const line = `${new Date().toISOString()} netq-watch: ${level.toUpperCase()}: ${toPrintable(message)}\n`
+    succeeds(() => appendFileSync(file, line))
+  }
+  return {
+    debug: () => {},
+    info: createWriter('info'),
+    warning: createWriter('warning'),
+    error: createWriter('error'),
+  }
+}

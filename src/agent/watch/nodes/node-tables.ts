@@ -1,0 +1,138 @@
+import { listDirectory } from '../../../base/platform/files.ts'
+import { findExecutable } from '../../../base/platform/native/spawn.ts'
+import { defineLinuxTable, type LinuxTableDefinition } from '../../../collect/linux/core/linux-table.ts'
+import { linuxContainerdTable } from '../../../collect/linux/host/containerd.ts'
+import { linuxDockerTables } from '../../../collect/linux/host/docker.ts'
+import { linuxInventoryTables } from '../../../collect/linux/host/inventory.ts'
+import { createLinuxTables } from '../../../collect/linux/index.ts'
+import { GatewayMemory, withGatewayMemory } from '../../../collect/linux/l3/neighbor-state.ts'
+import { defineSysctlSource, type TableSource } from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
+import { commandEnvironment } from '../../sources/exec.ts'
+import { readShortFile } from '../../sources/sysctl.ts'
+import type { Cable } from './cabling.ts'
+import type { NetworkNamespace } from './network-namespace.ts'
+import type { OutsideAccess } from './outside-access.ts'
+import type { RowFilter } from './row-filters.ts'
+
+/** These would describe the machine that runs the lab. */
+export const MACHINE_TABLE_NAMES: readonly string[] = [
+  ...['ntp', 'sensors', 'services', 'kernel-limit'],
+  ...[linuxContainerdTable, ...linuxDockerTables, ...linuxInventoryTables].map(({ name }) => name),
+]
+
+/** A bridge only switches, so its other tables are empty. */
+const BRIDGE_TABLE_NAMES = ['link', 'mac', 'vlan', 'stp', 'forwarding', 'filter', 'carrier']
+
+/** These sources read nothing. They make the collector parse a table when the cables may have changed. */
+const lldpSource = defineSysctlSource('cables', [], { dependsOn: { table: 'link', ms: 0 } })
+const bridgePortSource = defineSysctlSource('bridge ports', [])
+const emptySource = defineSysctlSource('none', [])
+export const CABLE_SOURCES: readonly TableSource[] = [lldpSource, bridgePortSource]
+
+export interface NodeTableOptions {
+  readonly isBridge: boolean
+  readonly namespace: NetworkNamespace
+  readonly access: OutsideAccess
+  listCables(): readonly Cable[]
+  /** Returns a filter for the current interfaces. */
+  createFilter(): RowFilter
+}
+
+/** Adapts the agent's tables to a node that is read from outside. */
+export function createNodeTables(options: NodeTableOptions): LinuxTableDefinition[] {
+  const { isBridge, listCables, createFilter } = options
+  const memory = new GatewayMemory()
+  const conditions = listScriptConditions(options)
+  const addCondition = (source: TableSource): TableSource => {
+    if (source.kind !== 'exec') return source
+    const { scriptName = '', requiresProgram } = source
+    const hasSubject = conditions.get(scriptName)
+    if (!hasSubject) return source
+    // A program that is first missed after an empty output would count as removed.
+    return { ...source, isNeeded: () => hasSubject() && (!requiresProgram || isInstalled(requiresProgram)) }
+  }
+  const adapt = (table: LinuxTableDefinition): LinuxTableDefinition => {
+    const { name, incremental } = table
+    const define = (source: TableSource, parse: () => Row[]) => {
+      const { incremental: _, dateChanges: __, ...schema } = table
+      return defineLinuxTable(schema, { sources: [source], parse })
+    }
+    if (name === 'lldp') return define(lldpSource, () => listCables().map(toLldpRow))
+    // Only a node's own clagctl could reach clagd.
+    if (isBridge ? !BRIDGE_TABLE_NAMES.includes(name) : name === 'clag') return define(emptySource, () => [])
+    const parseRows = (filter: RowFilter, parse: () => Row[]) =>
+      filter(name, withGatewayMemory(memory, parse))
+    return {
+      ...table,
+      sources: [
+        ...table.sources.map(addCondition),
+        ...(isBridge && name === 'link' ? [bridgePortSource] : []),
+      ],
+      parse(outputs, at) {
+        if (name === 'ruleset' && !isInstalled('nft') && options.namespace.hasNftables())
+          throw new Error(
+            'the node has nftables rules, and this machine lacks nft (apt-get install nftables)',
+          )
+        return parseRows(createFilter(), () => table.parse(outputs, at))
+      },
+      ...(incremental && {
+        incremental: {
+          ...incremental,
+          createRowBuilder(outputs, allObjects) {
+            const filter = createFilter()
+            const buildRows = incremental.createRowBuilder(outputs, allObjects)
+            return (key, items) => parseRows(filter, () => buildRows(key, items))
+          },
+        },
+      }),
+    }
+  }
+  return createLinuxTables()
+    .filter(({ name }) => !MACHINE_TABLE_NAMES.includes(name))
+    .map(adapt)
+}
+
+const isInstalled = (program: string) => findExecutable(program, commandEnvironment()) !== undefined
+
+const toLldpRow = ({ peerMtu, ...cable }: Cable): Row => ({
+  ...cable,
+  peerPortId: cable.peerInterface,
+  peerChassisId: null,
+  peerPortDescription: '',
+})
+
+/** Tells, by script name, whether a script could print anything. Most nodes need few of them. */
+function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions): Map<string, () => boolean> {
+  const hasKind = (kind: string | undefined) => () =>
+    namespace.listLinks().some((link) => link.kind === kind && link.name !== 'lo')
+  const hasPorts = () =>
+    hasKind(undefined)() ||
+    namespace.listLinks().some(({ name, kind }) => /^swp/.test(name) && kind !== 'veth')
+  const hasNftables = () => !isBridge && namespace.hasNftables()
+  const hasIptables = () =>
+    !isBridge && access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
+  const hasUserspaceStp = () =>
+    access.enter(() =>
+      listDirectory('/sys/class/net').some(
+        (name) => readShortFile(`/sys/class/net/${name}/bridge/stp_state`) === '2',
+      ),
+    )
+  return new Map([
+    ['ports', hasPorts],
+    ['modules', hasPorts],
+    ['teamdctl', hasKind('team')],
+    ['wg', hasKind('wireguard')],
+    ['vlan tunnels', hasKind('vxlan')],
+    ['flood lists', hasKind('vxlan')],
+    ['router MACs', hasKind('vxlan')],
+    ['mstpctl', hasUserspaceStp],
+    ['route table names', () => access.hasTableNames()],
+    ['rule table names', () => access.hasTableNames()],
+    ['nftables', hasNftables],
+    ['ruleset', hasNftables],
+    ['iptables', hasIptables],
+    ['ipset', () => hasNftables() || hasIptables()],
+    ['ebtables', () => !isBridge && hasKind('bridge')()],
+  ])
+}

@@ -1,0 +1,55 @@
+import { createLog, errorMessage } from '../../../base/platform/log.ts'
+import type { LinuxTableDefinition } from '../../../collect/linux/core/linux-table.ts'
+import type { CollectionFailure } from '../../../query/definitions/store-reader.ts'
+import type { Row } from '../../../tables/core/table.ts'
+import { getTableTitle } from '../../../tables/index.ts'
+import { SourcePollState, toSourceKey } from '../../collect/source-poll-state.ts'
+import { LOCAL_NODE, type NodeAccess } from '../../sources/node-access.ts'
+import { readTableSource } from '../../sources/read-source.ts'
+import { ThrottledLog } from '../../throttled-log.ts'
+
+const TIMEOUT_MS = 20_000
+
+export interface Collection {
+  /** By table name. */
+  readonly rows: Readonly<Record<string, readonly Row[]>>
+  readonly unreadable: Readonly<Record<string, CollectionFailure>>
+}
+
+/** Runs the agent's sources and parsers for one node on request, instead of on its schedule. */
+export class SnapshotCollector {
+  private readonly node: NodeAccess
+  private readonly states = new Map<string, SourcePollState>()
+  private readonly log = new ThrottledLog(createLog('collector', 'error'))
+
+  constructor(node: NodeAccess = LOCAL_NODE) {
+    this.node = node
+  }
+
+  async collect(tables: readonly LinuxTableDefinition[]): Promise<Collection> {
+    const { signal } = new AbortController()
+    const sources = new Map(tables.flatMap((table) => table.sources.map((one) => [toSourceKey(one), one])))
+    for (const [key, source] of sources) {
+      const state = this.states.get(key) ?? new SourcePollState(source)
+      this.states.set(key, state)
+      if (state.status !== 'absent')
+        state.recordResult(await readTableSource(source, TIMEOUT_MS, signal, this.node), this.log)
+    }
+    const rows: Record<string, readonly Row[]> = {}
+    const unreadable: Record<string, CollectionFailure> = {}
+    for (const table of tables) {
+      const states = table.sources.map((source) => this.states.get(toSourceKey(source))!)
+      try {
+        const problem = states.find((state) => state.problem !== undefined)?.problem
+        if (problem !== undefined) throw new Error(problem)
+        const isAbsent = states.every(({ status }) => status === 'absent')
+        rows[table.name] = isAbsent ? [] : table.parse(states.map(({ output }) => output))
+        const gap = states.find((state) => state.gap !== undefined)?.gap
+        if (gap !== undefined) throw new Error(gap)
+      } catch (error) {
+        unreadable[getTableTitle(table.name)] = { since: Date.now(), why: errorMessage(error) }
+      }
+    }
+    return { rows, unreadable }
+  }
+}
