@@ -1,9 +1,11 @@
-import { existsSync, readdirSync, readlinkSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readdirSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
 import { LabReader } from '../../../../src/agent/watch/nodes/lab-reader.ts'
 import { LabWatcher } from '../../../../src/agent/watch/nodes/lab-watcher.ts'
+import { NodeView } from '../../../../src/agent/watch/nodes/node-view.ts'
+import { loadSystemCalls } from '../../../../src/agent/watch/nodes/system-calls.ts'
 import { attempt } from '../../../../src/base/attempt.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
@@ -144,3 +146,16 @@ it('watches the nodes of a lab from outside, and follows its changes', async () 
   // Those of this process remain.
   expect(countOpenNamespaces()).toBe(2)
 }, 180_000)
+
+it("has a view of this machine's own network, where a lab's bridges are", async () => {
+  const blocker = findNetworkBlocker()
+  if (blocker !== undefined) return skip(blocker)
+  const net = openSync('/proc/self/ns/net', 'r')
+  onTestFinished(() => closeSync(net))
+  const view = new NodeView(await loadSystemCalls(), net)
+  onTestFinished(() => view.close())
+  expect(view.enter(() => [existsSync('/sys/class/net/lo'), existsSync('/etc/passwd')])).toEqual([
+    true,
+    false,
+  ])
+})
