@@ -181,7 +181,7 @@ describe('show ip|ipv6 routes', () => {
       protocol: 'kernel',
     }))
     expect(render('route', 1, ['[]', JSON.stringify(twice), '[]'])).toEqual([
-      'yes | default | 2001:db8::/64 | swp1, swp2',
+      'yes | default | 2001:db8::/64 | swp1, swp2 (shadowed)',
     ])
   })
 })
