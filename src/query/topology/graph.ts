@@ -65,10 +65,10 @@ const MAX_NEIGHBORS = 512
 
 const MAX_LISTED_SESSIONS = 4
 
-export const joinKey = (...words: readonly string[]) => words.join('\t')
-const endKey = ({ hostname, port }: CableEnd) => `${hostname}\t${port}`
+export const joinKey = (first: string, second: string) => `${first}\t${second}`
+const endKey = ({ hostname, port }: CableEnd) => joinKey(hostname, port)
 export const toHostPairKey = (first: string, second: string) =>
-  first < second ? `${first}\t${second}` : `${second}\t${first}`
+  first < second ? joinKey(first, second) : joinKey(second, first)
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
 const toCableKey = (ends: TopologyCable['ends']) => toHostPairKey(endKey(ends[0]), endKey(ends[1]))

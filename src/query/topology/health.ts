@@ -248,7 +248,8 @@ function selectProblems(findings: readonly Finding[]): TopologyProblem[] {
     findings
       .map(({ problem }) => problem)
       .sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad')),
-    ({ alertId, source, name, message }) => (alertId === null ? message : joinKey(alertId, source, name)),
+    ({ alertId, source, name, message }) =>
+      alertId === null ? message : joinKey(alertId, joinKey(source, name)),
   )
   return [...groups.values()].slice(0, MAX_PROBLEMS_PER_ITEM).map(([first]) => first!)
 }
