@@ -1,28 +1,19 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { errorMessage } from '../../src/base/platform/log.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { IS_IN_GUEST } from '../random/guest/environment.ts'
+import { print, printUsage, resolveArgument } from '../util/command-line.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { RECORDING_SUFFIX, readRecording, toRecordingPath } from './lab-recording.ts'
 import { LabTally } from './lab-tally.ts'
 import { type NetlabOptions, parseOptions, USAGE } from './options.ts'
 import { recordLabs } from './record-labs.ts'
 
-const print = (line: string) => void process.stdout.write(`${line}\n`)
-/** npm runs scripts in the checkout. */
-const resolveArgument = (path: string) => resolve(process.env.INIT_CWD ?? '.', path)
-
 async function main(words: string[]): Promise<number> {
   const options = parseOptions(words)
-  if (typeof options === 'string') {
-    const isHelp = words.includes('--help')
-    process[isHelp ? 'stdout' : 'stderr'].write(
-      isHelp ? USAGE : `lab: ${options}. Nothing was started.\n${USAGE}`,
-    )
-    return isHelp ? 0 : 2
-  }
+  if (typeof options === 'string') return printUsage(words, options, USAGE)
   const directory = resolveArgument(options.directory)
   const names = selectLabs(directory, options)
   if (options.replay) return score(directory, names)

@@ -18,7 +18,7 @@ import { LiveLab } from './live-lab.ts'
 const FAULT_COUNT = 3
 /** A node may refuse a fault, and the lab may not converge after one. */
 const MAX_ATTEMPTS = 6
-/** Changes to the management VRF or to mere text, and those that small pings cannot judge. */
+/** Changes to the management VRF or to mere text, and those that small pings cannot detect. */
 const SKIPPED_FAULT = /\b(mgmt|table 42|description|log file|mtu 1300|meta length|dport)\b/
 
 const [directory = '', out = ''] = process.argv.slice(2)

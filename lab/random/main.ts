@@ -1,10 +1,11 @@
 import { appendFileSync, createReadStream, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { errorMessage } from '../../src/base/platform/log.ts'
 import { formatDuration } from '../../src/base/text/format/duration.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
+import { print, printUsage, resolveArgument } from '../util/command-line.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { IS_IN_GUEST, SLOWDOWN } from './guest/environment.ts'
 import { runInGuest } from './guest/run-in-guest.ts'
@@ -28,19 +29,9 @@ const environment = {
 const interruption = new AbortController()
 const { signal } = interruption
 
-const print = (line: string) => void process.stdout.write(`${line}\n`)
-/** npm runs scripts in the checkout. */
-const resolveArgument = (path: string) => resolve(process.env.INIT_CWD ?? '.', path)
-
 async function main(words: string[]): Promise<number> {
   const options = parseOptions(words)
-  if (typeof options === 'string') {
-    const isHelp = words.includes('--help')
-    process[isHelp ? 'stdout' : 'stderr'].write(
-      isHelp ? USAGE : `lab: ${options}. Nothing was started.\n${USAGE}`,
-    )
-    return isHelp ? 0 : 2
-  }
+  if (typeof options === 'string') return printUsage(words, options, USAGE)
   if (options.replay?.endsWith('.jsonl')) return replayRun(resolveArgument(options.replay), options.flows)
   if (options.replay !== undefined) return replay(resolveArgument(options.replay))
   const blocker = options.kernel ? undefined : findFabricBlocker()
