@@ -1,4 +1,5 @@
 import { parseStoredRowText } from '../../base/protocol/batch.ts'
+import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { parseDuration } from '../../base/text/parse/time.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
@@ -22,6 +23,7 @@ import {
   type AlertAcknowledgment,
   type AlertingStatus,
 } from '../definitions/alerts/alert.ts'
+import { AFTERMATH_MS } from '../definitions/alerts/timing.ts'
 import { SERVER_WRITTEN_TABLES } from '../definitions/events/system-events.ts'
 import {
   GAP_KEY_PREFIX,
@@ -63,7 +65,6 @@ export class AlertStore {
     this.keys = handle.keys
   }
 
-  /** A cluster that has never evaluated alerts starts at the end of the log. */
   async load(): Promise<AlertCheckpoint> {
     const [revision, nextId, cursor] = await this.redis.hmget(
       this.keys.alerting,
@@ -82,7 +83,7 @@ export class AlertStore {
       conditions.set(id, parseAlertMember(text) as TrackedCondition)
     return {
       revision: revision ?? '',
-      cursor: cursor ?? (await this.notifier.lastEntryId()),
+      cursor: cursor ?? (await this.findFirstCursor()),
       state: {
         nextId: Number(nextId ?? 1),
         alerts: new Map(alerts.map((alert) => [alert.id, alert])),
@@ -91,6 +92,15 @@ export class AlertStore {
       },
       record: await readOutageState({ redis: this.redis, keys: this.keys }),
     }
+  }
+
+  /**
+   * A cluster that has never evaluated alerts starts shortly before the end of the log, because agents may
+   * have reported faults while it waited for a server to take that duty.
+   */
+  private async findFirstCursor(): Promise<string> {
+    const endTime = parseEntryTime(await this.notifier.lastEntryId())
+    return `${Math.max(0, endTime - AFTERMATH_MS)}-0`
   }
 
   /** Returns the status of the last evaluation, which another master may have written. */

@@ -36,6 +36,8 @@ beforeAll(async () => {
   await cluster.netq('ts01', 'add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
   nodes = await FakeNodes.start(cluster, 4, 2)
   await waitForOutput('show channels', /^hook .* (nothing sent yet|ok, last sent)/m)
+  // Until the first evaluation, a channel gets the events in place of alerts.
+  await waitForOutput('show alerts json', /"current": ?true/, 'ts02')
 })
 afterAll(async () => {
   await nodes?.stop()

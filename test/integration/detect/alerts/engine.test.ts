@@ -101,6 +101,13 @@ const listOutline = async () =>
 
 const failLink = () => push('leaf01', link('swp5', 'up'), link('swp5', 'down'))
 
+test('a fault that precedes the first evaluation of a cluster raises an alert', async () => {
+  await redis.admin.del(handle.keys.alerting)
+  await failLink()
+  await run(12, createEngine())
+  expect(await listOutline()).toEqual(['firing 1'])
+})
+
 test('links that lose the same LLDP neighbor are one alert about that neighbor', async () => {
   await push('leaf01', link('swp51', 'up'))
   for (const spine of ['spine01', 'spine02'])
