@@ -9,12 +9,14 @@ export interface LabInterface extends KernelInterface {
 }
 
 /**
- * The endpoints are the addresses of the hosts, and those on `lo` of the routers. An address that exists
- * twice, as that of an anycast gateway does, names no node and is left out.
+ * The endpoints are the addresses of the hosts, those on `lo` of the routers, and those outside VRFs that the
+ * lab's own pings name. An address that exists twice, as that of an anycast gateway does, names no node and
+ * is left out.
  */
 export function toNodeFacts(
   nodes: readonly Pick<GeneratedNode, 'name' | 'isHost'>[],
   interfaces: ReadonlyMap<string, readonly LabInterface[]>,
+  pinged: readonly string[] = [],
 ): NodeFacts[] {
   const addresses = nodes.flatMap(({ name, isHost }) =>
     interfaces
@@ -24,8 +26,9 @@ export function toNodeFacts(
         list
           .filter(({ scope }) => scope === 'global')
           .map(({ local: ip }) => {
-            const isEndpoint = isHost ? linkinfo?.info_slave_kind !== 'vrf' : ifname === 'lo'
-            return { name, ip, isEndpoint, place: `${name} ${linkinfo?.info_slave_kind === 'vrf' && ifname}` }
+            const isInVrf = linkinfo?.info_slave_kind === 'vrf'
+            const isEndpoint = !isInVrf && (isHost || ifname === 'lo' || pinged.includes(ip))
+            return { name, ip, isEndpoint, place: `${name} ${isInVrf && ifname}` }
           }),
       ),
   )

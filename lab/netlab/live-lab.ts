@@ -78,7 +78,8 @@ export class LiveLab implements RecordedNetwork {
   async begin(): Promise<void> {
     const entries = this.lab.nodes.map(async ({ name }) => [name, await this.readInterfaces(name)] as const)
     this.interfaces = new Map(await Promise.all(entries))
-    const nodes = toNodeFacts(this.lab.nodes, this.interfaces)
+    const pinged = this.lab.pings.flatMap(({ args }) => args)
+    const nodes = toNodeFacts(this.lab.nodes, this.interfaces, pinged)
     const bridge = { hasAgent: true, isOutside: false, endpoints: [], otherAddresses: [] }
     const bridges = [...(await this.getReader().read([])).keys()].map((name) => ({ name, ...bridge }))
     const described = [...nodes, ...bridges].map(async (node) => {

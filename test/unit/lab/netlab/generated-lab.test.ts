@@ -76,6 +76,10 @@ test('a shared address is not pinged, and one that an unnumbered port repeats is
     { endpoints: ['10.9.0.1'], otherAddresses: [] },
     { endpoints: ['10.9.0.2'], otherAddresses: ['10.2.0.1'] },
   ])
+  expect(toNodeFacts([{ name: 'b' }], interfaces, ['10.2.0.1'])[0].endpoints).toEqual([
+    '10.9.0.2',
+    '10.2.0.1',
+  ])
 })
 
 test.each([
