@@ -123,6 +123,8 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
   // Without its route, a destination's packets may follow a default route out of sight.
   const lost = toKeys('route', loss!.receivers ?? loss!.to)
   const carrier = kind === 'loopback-gap' ? 'evpn' : 'overlay'
+  // A route whose origin is unknown may have come through any of the nodes that had it.
+  const relays = kind === 'prefix-gap' && origins.length === 0 ? nodes : []
   return {
     needs: cutBy === undefined ? toKeys('node', [hostname]) : [cutBy],
     impairs: isHarmless
@@ -134,6 +136,7 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
         ],
     suspects: new Map([
       ...toSuspects(gap!.isUnderlay ? ['routing'] : ['routing', carrier], ends),
+      ...toSuspects(['routing'], relays),
       ...toSuspects(['segment'], loss!.from),
     ]),
     twins: [

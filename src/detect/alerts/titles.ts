@@ -126,7 +126,8 @@ export function describeSubject(
   const hub = common.has(first.hostname) ? first.hostname : [...common].find(hasAgent)
   const peers = [...new Set(ends.flatMap((names) => [...names]))].filter((name) => name !== hub)
   if (hub !== undefined && (kind === 'link-down' || (kind === 'session-down' && common.size === 1))) {
-    const noun = kind === 'link-down' ? `${alike.length} links` : `its ${protocol ?? 'routing'} sessions`
+    const shared = alike.every(([lead]) => getDiagnosis(lead!).protocol === protocol) ? protocol : undefined
+    const noun = kind === 'link-down' ? `${alike.length} links` : `its ${shared ?? 'routing'} sessions`
     const ports = alike.flatMap((views) => views.find(({ hostname }) => hostname === hub)?.interface ?? [])
     const where =
       peers.length > 0

@@ -1,24 +1,10 @@
 import { formatShortList } from '../../base/text/format/short-list.ts'
-import { subtractList } from '../../base/text/parse/subtract-list.ts'
+import { toVniMember, type VniMember } from '../../network/expectations/route-targets.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import type { Row, StoredRow } from '../../tables/core/table.ts'
+import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-
-/** RFC 8365 marks an auto-derived route target for VXLAN with this bit. */
-const RFC8365_VXLAN_BIT = 0x1000_0000
-
-/** One node's VNI. An export matches an import if they have a key in common. */
-interface VniMember {
-  readonly row: Row
-  /** The two switches of an MLAG pair are one VTEP. */
-  readonly vtep: string
-  readonly importKeys: readonly string[]
-  readonly exportKeys: readonly string[]
-  /** 2 with FRR's defaults, 1 if it would import its own routes, otherwise 0. */
-  readonly plausibility: number
-}
 
 /**
  * Finds the VNIs that exchange no routes in one direction. Any partial overlap may be a policy, such as hub
@@ -70,32 +56,8 @@ function listMembers(snapshot: NetworkState, hostname: string): VniMember[] {
       asnsByVrf.set(row.vrf, (asnsByVrf.get(row.vrf) ?? new Set()).add(row.asn % 0x1_0000))
   return (snapshot.rows(evpnTable, hostname) ?? []).flatMap((stored) => {
     // The AS number of a VRF's BGP instance is known only from its sessions.
-    return toMember(stored, asnsByVrf.get(stored.row.type === 'L3' ? stored.row.vrf : 'default')) ?? []
+    return toVniMember(stored, asnsByVrf.get(stored.row.type === 'L3' ? stored.row.vrf : 'default')) ?? []
   })
-}
-
-/**
- * FRR derives `AS:VNI` from the low 16 bits of its AS number, and imports it from any AS. Its output does not
- * tell a derived route target from a configured one, so one that could be derived counts as derived.
- */
-function toMember({ hostname, row }: StoredRow, asns?: ReadonlySet<number>): VniMember | undefined {
-  const imports = toListItems(row.importRt)
-  const exports = toListItems(row.exportRt)
-  if (row.inKernel === false || imports.length === 0 || exports.length === 0) return undefined
-  const isDerived = (target: string) => {
-    const [asn, value] = target.split(':').map(Number)
-    return (value === row.vni || value === Number(row.vni) + RFC8365_VXLAN_BIT) && (asns?.has(asn!) ?? true)
-  }
-  // VRFs leak routes between L3 VNIs, whereas an L2 VNI needs the routes of the same VNI.
-  const scope = row.type === 'L3' ? 'L3' : row.vni
-  const toWildcard = (target: string) => `${scope} *:${target.split(':').at(-1)}`
-  const importKeys = imports.map((target) =>
-    isDerived(target) || /^[*0]:/.test(target) ? toWildcard(target) : `${scope} ${target}`,
-  )
-  const exportKeys = exports.flatMap((target) => [`${scope} ${target}`, toWildcard(target)])
-  const isDefault = imports.every(isDerived) && exports.every(isDerived)
-  const plausibility = isDefault ? 2 : Number(subtractList(importKeys, exportKeys).length < importKeys.length)
-  return { row, vtep: String(row.vtepIp ?? hostname), importKeys, exportKeys, plausibility }
 }
 
 /** Determines in constant time whether a key is used by a VTEP other than a given one. */

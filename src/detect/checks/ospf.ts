@@ -1,7 +1,11 @@
 import type { PortRef } from '../../network/cabling/ports.ts'
 import { ADJACENCY_TABLES, listExpectedAdjacencies } from '../../network/expectations/adjacencies.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
-import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/routing-ports.ts'
+import {
+  getOspfProtocol,
+  listNeighborStates,
+  ospfAdjacencies,
+} from '../../network/expectations/routing-ports.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
@@ -73,15 +77,20 @@ function findAdjacencyProblem(row: Row, snapshot: NetworkState, hostname: string
   return states.length === 0 && isStub(snapshot, hostname, row) ? { reason, isHarmless: true } : reason
 }
 
-/** True if a port has never had a neighbor, and its cable ends at an address of a node that runs no OSPF. */
-function isStub(snapshot: NetworkState, hostname: string, { interface: name }: Row): boolean {
+/**
+ * True if a port has never had a neighbor, and its cable ends at an address of a node that does not run this
+ * version of OSPF.
+ */
+function isStub(snapshot: NetworkState, hostname: string, row: Row): boolean {
+  const name = row.interface
+  const protocol = getOspfProtocol(row)
   const expected = listExpectedAdjacencies(Baseline.of(snapshot.baseline), hostname)
-  if (expected.some((adjacency) => adjacency.interface === name)) return false
+  if (expected.some((one) => one.interface === name && one.protocol === protocol)) return false
   const peers = snapshot
     .findRows(lldpTable, hostname, 'interface', name)
-    .map(({ row }) => snapshot.peers.identifyPeer(row, hostname))
+    .map((neighbor) => snapshot.peers.identifyPeer(neighbor.row, hostname))
   const isEnd = (peer: PortRef) =>
-    snapshot.rows(table, peer.hostname)?.length === 0 &&
+    snapshot.rows(table, peer.hostname)?.every((other) => getOspfProtocol(other.row) !== protocol) &&
     snapshot.findRows(addressTable, peer.hostname, 'interface', peer.interface).length > 0
   return peers.length > 0 && peers.every(isEnd)
 }

@@ -14,6 +14,7 @@ import { socketTable } from '../../tables/host/socket.ts'
 import { connectionLimitTable, kernelLimitTable } from '../../tables/l3/limit.ts'
 import { flowProbeTable } from '../../tables/l3/probe.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
+import { evpnTable } from '../../tables/routing/evpn.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
@@ -37,6 +38,7 @@ export const reachabilityCheck: CheckDefinition = {
     ...PACKET_LOSS_TABLES,
     ...ROUTING_PROTOCOL_TABLES,
     bgpDetailsTable,
+    evpnTable,
     vrrpTable,
     socketTable,
     flowProbeTable,

@@ -15,6 +15,7 @@ import type { PairContext } from './pair-context.ts'
 import type { PairEnd, PairTarget, Requirement } from './pair-groups.ts'
 import { PairGroup } from './pair-groups.ts'
 import { findSeparateSegments } from './reused-subnets.ts'
+import { findSpokePlaces } from './spoke-hosts.ts'
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
 
@@ -68,22 +69,25 @@ function createRequirementLookup(
     (host) =>
       `${host.tenant ?? tenantBySubnet.get(host.subnetText)} ${host.subnetText} ${segments.get(host)}`,
   )
+  const spokes = findSpokePlaces(context, hosts)
   const findTenant = indexHosts(({ tenant }) => tenant)
   const strays = findStraySources(context, hosts)
   const answered = SourceSet.of(list.items, (_, i) => i < hosts.length)
   const create = (host: AttachedHost, remembered: SourceSet): Requirement => {
-    const peers = findSubnet(host).clone()
+    const strangers = spokes.get(host)?.strangers ?? new SourceSet()
+    const peers = findSubnet(host).subtract(strangers)
     for (const gateway of host.gateways)
       if (!isLinkLocal(gateway.ip)) peers.add(gatewayIndexes.get(toKey(gateway))!)
     const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
-    const sources = related.clone().addAll(peers).addAll(remembered)
+    const sources = related.subtract(strangers).addAll(peers).addAll(remembered)
     const memory = { names, remembered }
     return { why: 'hosts', sources, answered, peers, strays: strays.get(host.subnetText)!, memory }
   }
   const known = new Map<SourceSet, Map<string, Requirement>>()
   return (host, key) => {
     const remembered = names.toSources(context.baseline.getSources(key))
-    const place = `${host.tenant} ${host.subnetText} ${segments.get(host)} ${host.gateways.map(toKey)}`
+    const segment = `${segments.get(host)} ${spokes.get(host)?.name}`
+    const place = `${host.tenant} ${host.subnetText} ${segment} ${host.gateways.map(toKey)}`
     const byPlace = known.get(remembered) ?? known.set(remembered, new Map()).get(remembered)!
     if (!byPlace.has(place)) byPlace.set(place, create(host, remembered))
     return byPlace.get(place)!

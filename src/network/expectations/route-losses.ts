@@ -1,5 +1,5 @@
 import { containsSubnet, formatIp, isInSubnet } from '../../base/text/net/ip.ts'
-import type { Row } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
@@ -63,7 +63,7 @@ export function compareExpectedRoutes(
     )
     const route = { key, vrf, prefix, ...expected, missing: new Map() }
     if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
-    const loopbacks = listLoopbackAddresses(snapshot, paths, prefix)
+    const loopbacks = listLoopbackAddresses(snapshot, paths, route)
     const parts = loopbacks ?? listAggregateParts(route, paths, baseline)
     if (isSwitchedOff(snapshot, route, parts, baseline)) return route
     const lookups = new Map<RoutePrefix, ReturnType<typeof createPrefixFateLookup>>()
@@ -108,15 +108,22 @@ function fallsThrough(paths: NetworkPaths, { vrf, prefix }: VrfPrefix, hostname:
   })
 }
 
-/** Of an IPv6 subnet that is only on loopbacks, nothing answers but their addresses. */
+/**
+ * Of an IPv6 subnet that is only on loopbacks, nothing answers but their addresses. Those may since have got
+ * another prefix length.
+ */
 function listLoopbackAddresses(
   snapshot: NetworkState,
   { network }: NetworkPaths,
-  prefix: RoutePrefix,
+  { prefix, origins }: ExpectedRoute,
 ): RoutePrefix[] | undefined {
   if (prefix.version === 4 || prefix.isHost) return undefined
-  const addresses = (findSubnetOwners(snapshot).get(prefix.text) ?? []).flatMap((hostname) =>
+  const owners = findSubnetOwners(snapshot).get(prefix.text)
+  // A host address on a loopback may have been taken from the subnet of a port, which is now gone.
+  const isOwn = ({ row }: StoredRow) => owners !== undefined || !String(row.address).endsWith('/128')
+  const addresses = (owners ?? origins).flatMap((hostname) =>
     (snapshot.rows(addressTable, hostname) ?? [])
+      .filter(isOwn)
       .map(({ row }) => ({ ip: toBareAddress(row), link: snapshot.findLink(hostname, row.interface) }))
       .filter(({ ip }) => isInSubnet(prefix.text, ip)),
   )

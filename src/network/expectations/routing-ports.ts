@@ -49,6 +49,9 @@ export const listNeighborStates = ({ neighborStates }: Row): string[] =>
     /^full$/i.test(state) ? 'Full' : /^(2|two)[- ]?ways?$/i.test(state) ? '2-Way' : state,
   )
 
+export const getOspfProtocol = ({ daemon }: Row): string =>
+  String(daemon).endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
+
 export const ospfAdjacencies: AdjacencySource = {
   table: ospfTable,
   protocols: ['OSPF', 'OSPFv3'],
@@ -62,7 +65,7 @@ export const ospfAdjacencies: AdjacencySource = {
         const neighbors = toListItems(row.neighbors).flatMap((id, i) =>
           states[i] === 'Full' || states[i] === '2-Way' ? { id, address: addresses[i] ?? '' } : [],
         )
-        return toPort(String(row.daemon).endsWith('ospf6d') ? 'OSPFv3' : 'OSPF', row, neighbors)
+        return toPort(getOspfProtocol(row), row, neighbors)
       }),
 }
 

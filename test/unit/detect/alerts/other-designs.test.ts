@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { simulateCluster } from '../../../support/notifier/simulated-cluster.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
-import { centralGateway, getMac, leafSpine } from '../../query/trace/helpers.ts'
+import { centralGateway, getMac, leafSpine, overlay } from '../../query/trace/helpers.ts'
 
 /** Returns the pages of a network, and then those of a change to it. */
 async function listPages(network, changed = network) {
@@ -47,6 +47,49 @@ describe('one subnet in two VLANs', () => {
     const before = await createNetwork(7, 7, 8, 8).learn()
     const findings = await listFindings(Object.assign(network, { baseline: before.baseline }), 'reachability')
     expect(findings.filter((text) => !text.startsWith('?'))).toEqual([])
+  })
+})
+
+describe('VTEPs of one VNI that do not flood to each other', () => {
+  /** Each leaf's import and export target. */
+  function createNetwork(...targets) {
+    const network = overlay()
+      .drop('vxlan', () => true)
+      .drop('mac', ({ row }) => row.remote === true)
+    for (const [i, [imported, exported]] of targets.entries()) {
+      const vni = { vni: 10, interface: 'vni10', vtepIp: `10.0.0.1${i + 1}` }
+      network.put('vxlan', `leaf0${i + 1}`, { ...vni, protocol: 'EVPN', vlan: 10, replicationList: [] })
+      network.put('evpn', `leaf0${i + 1}`, {
+        ...{ ...vni, daemon: 'zebra', type: 'L2', inKernel: true, advertiseAll: true, remoteVteps: [] },
+        ...{ importRt: [imported], exportRt: [exported] },
+      })
+    }
+    return network
+  }
+  const countFindings = async (network) => ({
+    vxlan: (await listFindings(network, 'vxlan')).length,
+    reachability: (await listFindings(network, 'reachability')).length,
+  })
+  const spoke = ['65000:1', '65000:2']
+
+  test('are no fault if they are the spokes of an E-Tree', async () => {
+    expect(await countFindings(createNetwork(spoke, spoke))).toEqual({ vxlan: 0, reachability: 0 })
+  })
+
+  test.each([
+    ['one has other route targets', ['65000:1', '65000:1'], ['65000:7', '65000:7']],
+    ['one imports a wrong route target', ['65000:1', '65000:1'], ['65000:7', '65000:1']],
+    ['one is the hub of the other', spoke, spoke.toReversed()],
+  ])('are a fault if %s', async (_, ...targets) => {
+    const { vxlan, reachability } = await countFindings(createNetwork(...targets))
+    expect(vxlan).toBeGreaterThan(0)
+    expect(reachability).toBe(2)
+  })
+
+  test('are a fault if their hosts used to reach each other', async () => {
+    const { baseline } = await overlay().learn()
+    const { reachability } = await countFindings(Object.assign(createNetwork(spoke, spoke), { baseline }))
+    expect(reachability).toBe(2)
   })
 })
 
@@ -97,6 +140,17 @@ describe('an OSPF port without a neighbor', () => {
     expect(healthy).toEqual([expect.stringMatching(/^ERROR leaf01 swp1/)])
   })
 
+  test('does not page if its peer runs only the other version of OSPF', async () => {
+    const loopback = { ...lonely, interface: 'lo', type: 'Loopback', daemon: 'ospf6d' }
+    expect((await listPages(createNetwork(lonely).put('ospf', 'server01', loopback))).healthy).toEqual([])
+  })
+
+  test('does not page if the port has a neighbor in another protocol', async () => {
+    const neighbors = { neighbors: ['10.1.1.101'], neighborAddresses: ['fe80::1'], neighborStates: ['Full'] }
+    const adjacent = { ...port, ...neighbors, interface: 'swp1', daemon: 'ospf6d', state: 'Full' }
+    expect((await listPages(createNetwork(lonely).put('ospf', 'leaf01', adjacent))).healthy).toEqual([])
+  })
+
   test('keeps its alert if it had one, whose OSPF was removed', async () => {
     const neighbors = { neighbors: ['10.1.1.101'], neighborAddresses: ['10.1.1.101'] }
     const { server, change } = await simulateCluster(
@@ -130,6 +184,75 @@ describe('a discard route for an IPv6 subnet of its own node', () => {
   test('pages on a port', async () => {
     expect((await discard('swp7')).later).toEqual([expect.stringContaining('leaf02 drops 2001:db8:7::/64')])
   })
+})
+
+describe('an IPv6 subnet that is no longer routed, while a loopback has an address in it', () => {
+  function createNetwork(name, subnet, address) {
+    const network = leafSpine()
+    network.link('leaf02', 'swp7')
+    network.put('address', 'leaf02', { address, interface: name, vrf: 'default' })
+    network.route('leaf02', '2001:db8:7::1/128', [name], { type: 'local', origin: true })
+    network.route('leaf02', subnet, [name], { origin: true })
+    network.route('spine01', subnet, [`${linkLocal('leaf02', 'swp51')}: swp2`])
+    for (const router of ['leaf02', 'spine01'])
+      network.put('bgp', router, { vrf: 'default', peerName: 'swp51', state: 'established' })
+    return network
+  }
+  const createOriginal = (name) => createNetwork(name, '2001:db8:7::/64', '2001:db8:7::1/64')
+
+  test('loses nothing if the loopback has only got a longer prefix', async () => {
+    const changed = createNetwork('lo', '2001:db8:7::/65', '2001:db8:7::1/65')
+    expect(await listPages(createOriginal('lo'), changed)).toEqual({ healthy: [], later: [] })
+  })
+
+  test("pages if it was a port's subnet", async () => {
+    const changed = createNetwork('lo', '2001:db8:7::1/128', '2001:db8:7::1/128')
+    expect((await listPages(createOriginal('swp7'), changed)).later).toEqual([
+      expect.stringContaining('2001:db8:7::/64'),
+    ])
+  })
+})
+
+test('a lost OSPF session explains a default route whose origin is unknown', async () => {
+  function createNetwork(isUp) {
+    const network = new FakeNetwork().node('r1', '10.0.0.1').node('r2', '10.0.0.2').node('r3', '10.0.0.3')
+    network.routed('r1', 'swp1', 'r2', 'swp1').routed('r2', 'swp2', 'r3', 'swp1')
+    const port = { type: 'Point-to-point', daemon: 'ospfd', area: '0.0.0.0', passive: false }
+    const alone = { state: 'No neighbor', neighbors: [], neighborStates: [], neighborAddresses: [] }
+    for (const [own, peer] of ['12', '21']) {
+      const ids = [`10.0.0.${peer}`]
+      const full = { state: 'Full', neighbors: ids, neighborStates: ['Full'], neighborAddresses: ids }
+      const row = { ...port, interface: 'swp1', routerId: `10.0.0.${own}`, ...(isUp ? full : alone) }
+      network.put('ospf', `r${own}`, row)
+    }
+    network.put('ospf', 'r3', { ...port, ...alone, interface: 'lo', type: 'Loopback', routerId: '10.0.0.3' })
+    if (!isUp) return network
+    // r2 and r3 each announce a default route while they have the other's.
+    const learned = { protocol: 'ospf' }
+    network.route('r1', '0.0.0.0/0', [`${linkLocal('r2', 'swp1')}: swp1`], learned)
+    network.route('r2', '0.0.0.0/0', [`${linkLocal('r3', 'swp1')}: swp2`], learned)
+    return network.route('r3', '0.0.0.0/0', [`${linkLocal('r2', 'swp2')}: swp1`], learned)
+  }
+  const { later } = await listPages(createNetwork(true), createNetwork(false))
+  expect(later).toEqual([expect.stringMatching(/^CRITICAL .*OSPF session/)])
+})
+
+test('a node that loses sessions of two protocols is not said to lose those of one', async () => {
+  function createNetwork(isUp) {
+    const state = isUp ? 'established' : 'failed'
+    const ids = isUp ? ['10.0.0.12'] : []
+    return leafSpine()
+      .put('bgp', 'spine01', { vrf: 'default', peerName: 'swp1', peerHostname: 'leaf01', state })
+      .put('ospf', 'leaf02', { interface: 'lo', type: 'Loopback', daemon: 'ospfd', routerId: '10.0.0.12' })
+      .put('ospf', 'spine01', {
+        ...{ interface: 'swp2', type: 'Point-to-point', daemon: 'ospfd', area: '0.0.0.0', passive: false },
+        ...{ state: isUp ? 'Full' : 'No neighbor', neighborStates: ids.map(() => 'Full') },
+        ...{ routerId: '10.0.0.21', neighbors: ids, neighborAddresses: ids },
+      })
+  }
+  expect((await listPages(createNetwork(true), createNetwork(false))).later).toEqual([
+    expect.stringContaining('spine01 lost its routing sessions to'),
+  ])
 })
 
 test('a VTEP that loses the source address of two VNIs pages once', async () => {
