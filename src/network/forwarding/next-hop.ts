@@ -26,10 +26,12 @@ import {
   markNotProvided,
   markUntraceable,
   pathWarnings,
+  toDrop,
   toUnknown,
   untraceableReasons,
 } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
+import { findTransitVni } from './routed-vnis.ts'
 import { getTraits } from './stop-traits.ts'
 import { findSubnetClash } from './subnet-clash.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
@@ -182,6 +184,10 @@ export class NextHopSender {
   }
 
   private explainUnresolved(neighbor: Neighbor): PathStop {
+    const { hostname, ip, isHost } = neighbor
+    const isByKernel = !isHost && !this.network.isPolled(hostname)
+    const vni = isByKernel ? findTransitVni(this.network, neighbor, ip) : undefined
+    if (vni !== undefined) return toDrop('no-router-mac', { hostname, vni, ip })
     return (
       this.findOffLinkStop(neighbor) ?? toUnknown(untraceableReasons.create('no-neighbor', toFacts(neighbor)))
     )

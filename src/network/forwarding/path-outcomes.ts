@@ -170,6 +170,10 @@ export const dropReasons = defineCatalog({
     { ...tunnel, ip: safeNameSchema },
     (f) => `${f.hostname} does not have the address ${f.ip}, the source of VNI ${f.vni}`,
   ),
+  'no-router-mac': defineMessage(
+    { ...tunnel, ip: safeNameSchema },
+    (f) => `${f.hostname} has no router MAC for the VTEP ${f.ip} in VNI ${f.vni}`,
+  ),
   'gateway-unknown': defineMessage(
     { ...port, ip: safeNameSchema, usual: safeNameSchema },
     (f) =>

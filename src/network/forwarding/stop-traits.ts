@@ -84,6 +84,7 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   'queue-drops': {},
   'vxlan-port': {},
   'vtep-address-missing': {},
+  'no-router-mac': {},
   'gateway-unknown': {},
   'tunnel-mismatch': {},
   'tunnel-address-missing': {},

@@ -7,6 +7,7 @@ import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
 import { findGap, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
+import { listVniExits } from '../forwarding/routed-vnis.ts'
 import { getFact, getTraits, identifyStop } from '../forwarding/stop-traits.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
@@ -22,7 +23,6 @@ import {
   State,
 } from './elements.ts'
 import type { NodeIndex } from './node-index.ts'
-import { listVniExits } from './routed-vnis.ts'
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000

@@ -8,10 +8,10 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown } from '../forwarding/path-outcomes.ts'
+import { mapRoutedVnis } from '../forwarding/routed-vnis.ts'
 import { readTtl } from '../forwarding/ttl.ts'
 import { Input } from '../memo/memo.ts'
 import { GraphNode, State } from './elements.ts'
-import { mapRoutedVnis } from './routed-vnis.ts'
 
 /** What the decisions of a node depend on, apart from its routes and where its next hops lead. */
 export interface NodeFacts {

@@ -1,7 +1,8 @@
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
-import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import type { RoutingPoint } from '../forwarding/packet.ts'
-import { findRoutedVni } from '../forwarding/polled-switch.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import type { RoutingPoint } from './packet.ts'
+import { findRoutedVni } from './polled-switch.ts'
 
 /** Returns the VNI behind each interface that can route into one: an SVI, a bridge, or the tunnel itself. */
 export function mapRoutedVnis(network: ForwardingView, hostname: string): Map<string, number> {
@@ -27,4 +28,19 @@ export function listVniExits(network: ForwardingView, vtep: string, vni: number)
     const link = network.links(hostname).get(ingress)
     return link ? { hostname, vrf: link.vrf, ingress } : []
   })
+}
+
+/**
+ * Returns the VNI through which a route's gateway is reached, if that gateway is a VTEP of it. A VTEP address
+ * is in the underlay, so no ARP or NDP within the VNI resolves it. Only EVPN can install its entry.
+ */
+export function findTransitVni(network: ForwardingView, port: PortRef, gateway: string): number | undefined {
+  const vni = mapRoutedVnis(network, port.hostname).get(port.interface)
+  if (vni === undefined) return undefined
+  // IPv6 routes have the IPv4-mapped address.
+  const vtep = gateway.replace(/^::ffff:(?=\d+\.)/, '')
+  const isVtep = ({ hostname }: PortRef) =>
+    !network.findBlocker(hostname, vxlanTable) &&
+    network.vnis(hostname).some((other) => other.vni === vni && other.vtepIp === vtep)
+  return network.findPortsByIp(vtep).some(isVtep) ? vni : undefined
 }
