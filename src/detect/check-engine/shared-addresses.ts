@@ -6,7 +6,7 @@ import { type Row, type StoredRow, toListItems } from '../../tables/core/table.t
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
-import { linkTable } from '../../tables/link/link.ts'
+import { LOOPBACK_TYPES, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
@@ -53,8 +53,6 @@ export function listClaimedAddresses(snapshot: NetworkState, hostname: string): 
  * no ARP or NDP request, as behind a load balancer with direct return. `own`: it must be unique.
  */
 export type AddressRole = 'service' | 'hidden' | 'own'
-
-const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
 
 /**
  * A loopback address is a service, unless the node is known by it: as its router ID, as the end of a BGP

@@ -13,6 +13,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { LOOPBACK_TYPES } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
@@ -69,6 +70,9 @@ const areAdjacent = (local: Row, remote: Row) =>
 
 function findAdjacencyProblem(row: Row, snapshot: NetworkState, hostname: string): RowProblem {
   const states = listNeighborStates(row)
+  // FRR takes a dummy interface, the usual loopback of a VRF, for a broadcast network.
+  if (LOOPBACK_TYPES.includes(snapshot.findLink(hostname, row.interface)?.type) && states.length === 0)
+    return undefined
   // OSPF-MIB does not identify a passive interface. `Lost Neighbors` reports one that had a neighbor.
   if (states.length === 0 && lacksFields(snapshot, hostname, row, ['passive'])) return UNDECIDED
   // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
