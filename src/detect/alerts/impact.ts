@@ -1,7 +1,12 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { isPointToPointSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
-import { isInternet, isMeasuredLoss, type TrafficLoss } from '../definitions/alerts/diagnosis.ts'
+import {
+  identifyRoute,
+  isInternet,
+  isMeasuredLoss,
+  type TrafficLoss,
+} from '../definitions/alerts/diagnosis.ts'
 import { selectVictims } from '../definitions/alerts/victims.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
@@ -50,9 +55,7 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
     members.some(({ condition }) => condition.severity === level),
   )!
   const losses = members.flatMap((member) => findPagedLoss(member, graph) ?? [])
-  const faulty = new Set(
-    members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition.hostname : [])),
-  )
+  const faulty = findFaultyNodes(members)
   const isLocal = (node: string) => graph.listAttachments(node).some((name) => faulty.has(name))
   const spare = members.flatMap(({ condition }) => (getDiagnosis(condition).isSpare ? condition : []))
   const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
@@ -74,6 +77,21 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
   }
+}
+
+/** A route that several nodes lack is not getting out, also if each has it in another VRF. */
+function findFaultyNodes(members: readonly TrackedCondition[]): Set<string> {
+  const faults = members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition : []))
+  const byRoute = Map.groupBy(faults, (condition) => {
+    const { gap } = getDiagnosis(condition)
+    return gap?.origins.length === 1 ? identifyRoute(gap) : condition
+  })
+  return new Set(
+    byRoute.values().map(([first, ...others]) => {
+      const isWidespread = others.some(({ hostname }) => hostname !== first!.hostname)
+      return isWidespread ? getDiagnosis(first!).gap!.origins[0]! : first!.hostname
+    }),
+  )
 }
 
 /**

@@ -4,6 +4,7 @@ import type { AlertCondition } from '../definitions/alerts/condition.ts'
 import {
   type Diagnosis,
   type FaultKind,
+  identifyRoute,
   LOGIN_OBJECT,
   MISSING_TOOL_OBJECT,
 } from '../definitions/alerts/diagnosis.ts'
@@ -140,7 +141,7 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
       ...toSuspects(['segment'], loss!.from),
     ]),
     twins: [
-      ...toKeys('gap', [gap!.target, gap!.within]),
+      ...toKeys('gap', [gap!.target, gap!.within, identifyRoute(gap!)]),
       ...(kind === 'host-gap' ? toKeys('hosts', ends) : []),
     ],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],

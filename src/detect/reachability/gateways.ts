@@ -1,17 +1,12 @@
-import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { Endpoints, FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
-import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
-import { memoizeByHost } from '../../network/state/host-memo.ts'
-import { toListItems } from '../../tables/core/table.ts'
-import { addressTable } from '../../tables/l3/address.ts'
-import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
-import { wireguardTable } from '../../tables/l3/wireguard.ts'
-import { linkTable } from '../../tables/link/link.ts'
+import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
+import type { Nexthop } from '../../tables/l3/route.ts'
+import { recallGatewayHops } from './gateway-hops.ts'
 import type { PairContext } from './pair-context.ts'
 
 /** A host endpoint whose subnet is served by the monitored network. */
@@ -48,7 +43,7 @@ export function standsForNode(
  */
 export function evaluateGateways(context: GatewayContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
   const { network } = context
-  const nextHops = new Map(hosts.map((host) => [host, recallGatewayHops(context, host)]))
+  const nextHops = new Map(hosts.map((host) => [host, recallGatewayHops(context.snapshot, host)]))
   const isMonitored = (ip: string) => network.findPortsByIp(ip).length > 0
   const usualGateways = new Map(
     hosts.flatMap((host) =>
@@ -57,7 +52,7 @@ export function evaluateGateways(context: GatewayContext, hosts: readonly HostEn
         .flatMap(({ gateway = '' }) => (isMonitored(gateway) ? [[host.subnetText, gateway] as const] : [])),
     ),
   )
-  return hosts.flatMap((host) => {
+  const attached = hosts.flatMap((host) => {
     const gateways = nextHops
       .get(host)!
       .flatMap((hop) => evaluateGateway(context, host, hop, usualGateways.get(host.subnetText)))
@@ -72,53 +67,18 @@ export function evaluateGateways(context: GatewayContext, hosts: readonly HostEn
         .some((one) => typeof one !== 'string' && one.kind === 'host')
     return tenant !== undefined || isCabled() || hasWorked() ? { ...host, gateways, tenant } : []
   })
+  return assignRouterTenants(attached)
 }
 
-const listBestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
-  const routes = snapshot.rows(routeTable, hostname) ?? []
-  // A backup route carries no packets, so its gateway need not even be resolved.
-  return [...Map.groupBy(routes, ({ row }) => `${row.vrf} ${row.prefix}`).values()].map((rivals) =>
-    rivals.reduce((a, b) => (Number(b.row.metric) < Number(a.row.metric) ? b : a)),
+/** A router with only static routes counts as a host. Its addresses belong to the VRFs that it serves. */
+function assignRouterTenants(hosts: readonly AttachedHost[]): AttachedHost[] {
+  const toKey = ({ hostname, vrf }: FlowEndpoint) => `${hostname} ${vrf}`
+  const served = new Set(
+    hosts.flatMap(({ gateways }) => gateways.filter(({ vrf }) => vrf !== 'default').map(toKey)),
   )
-})
-
-const getGatewayMemory = memoizeByHost(
-  [routeTable, addressTable, linkTable, wireguardTable],
-  () => new IdentityCache<HostEndpoint, Nexthop[]>(),
-)
-
-function recallGatewayHops(context: GatewayContext, host: HostEndpoint): Nexthop[] {
-  const memory = getGatewayMemory(context.snapshot, host.hostname)
-  return memory.get(host, () => listGatewayHops(context, host))
-}
-
-function listGatewayHops({ snapshot }: GatewayContext, host: HostEndpoint): Nexthop[] {
-  // WireGuard ignores the gateway, and its subnet is not one segment.
-  if (snapshot.findRows(wireguardTable, host.hostname, 'interface', host.interface).length > 0) return []
-  const best = listBestRoutes(snapshot, host.hostname).filter(
-    ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
+  return hosts.map((host) =>
+    host.tenant === undefined && served.has(toKey(host)) ? { ...host, tenant: host.vrf } : host,
   )
-  const hops = best.flatMap(({ row }) =>
-    toListItems(row.nexthops).flatMap((text) => parseNexthop(text) ?? []),
-  )
-  // A gateway outside all subnets of an Ethernet interface, as with `onlink`, serves each of them.
-  const isOnLink = (gateway: IpPrefix) =>
-    gateway.version === host.subnet.version &&
-    Boolean(snapshot.findLink(host.hostname, host.interface)?.macAddress) &&
-    !snapshot.findRows(addressTable, host.hostname, 'interface', host.interface).some(({ row }) => {
-      const subnet = parsePrefix(String(row.address))
-      return subnet !== undefined && containsSubnet(subnet, gateway)
-    })
-  const isOwn = ({ gateway = '', interface: name, isDead }: Nexthop) => {
-    const address = parsePrefix(gateway)
-    return (
-      address &&
-      name === host.interface &&
-      !isDead &&
-      (isLinkLocal(gateway) || containsSubnet(host.subnet, address) || isOnLink(address))
-    )
-  }
-  return [...new Map(hops.filter(isOwn).map((hop) => [hop.gateway, hop])).values()]
 }
 
 /**

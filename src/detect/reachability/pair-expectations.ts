@@ -4,9 +4,10 @@
 
 import { listAgentlessEndpoints } from '../../network/expectations/agentless-endpoints.ts'
 import { toAddressKey } from '../../network/expectations/baseline-keys.ts'
+import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
-import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
+import { findSubnetVrfs, getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
 import { PING } from '../../network/graph/packet-kinds.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
 import { toEndpointKey } from './gateways.ts'
@@ -89,7 +90,7 @@ function toExpectation(
   let learnable: SourceSet | undefined
   let isLimited = false
   if (target.isLearned) {
-    const related = selectRelated(from, target)
+    const related = selectRelated(context, from, targets)
     remembered.addAll(from.recall(baseline, target.key).remembered)
     remembered.addAll(from.recall(baseline, target.key, 'gap').remembered)
     learnable = related.intersect(selectAffordable(context, from, target))
@@ -114,9 +115,37 @@ function toExpectation(
   }
 }
 
-/** Subnets of different VRFs are not expected to meet. */
-const selectRelated = (from: PairGroup, { end: { tenant } }: PairTarget): SourceSet =>
-  from.select(`vrf ${tenant}`, (end) => !tenant || !end.tenant || end.tenant === tenant)
+/** Subnets of different VRFs are expected to meet only where routes join them. */
+function selectRelated(context: PairContext, from: PairGroup, targets: readonly PairTarget[]): SourceSet {
+  const { tenant } = targets[0]!.end
+  const joined = listJoinedVrfs(context, from.listTenants(), targets)
+  return from.select(
+    `vrfs ${tenant} ${joined}`,
+    (end) => !tenant || !end.tenant || end.tenant === tenant || joined.includes(end.tenant),
+  )
+}
+
+/**
+ * Lists the other VRFs that have a route to some targets, as by leaking or from a CE router. A default route
+ * does not count, and neither does a VRF that has their subnet itself.
+ */
+function listJoinedVrfs(
+  { snapshot, network }: PairContext,
+  vrfs: readonly string[],
+  targets: readonly PairTarget[],
+): string[] {
+  const others = vrfs.filter((vrf) => vrf !== targets[0]!.end.tenant)
+  if (others.length === 0 || targets[0]!.end.tenant === undefined) return []
+  const holdings = RouteHoldings.of(snapshot, network)
+  const attached = findSubnetVrfs(snapshot)
+  const covering = new Set(targets.flatMap(({ ip }) => network.routes.registry.listCovering(ip)))
+  const prefixes = [...covering].filter(({ length }) => length > 0)
+  return others.filter(
+    (vrf) =>
+      prefixes.some((prefix) => holdings.isRouted(vrf, prefix)) &&
+      !prefixes.some(({ text }) => attached.get(text)?.has(vrf)),
+  )
+}
 
 /** Among too many gateways, each server would leave by an exit of its own. */
 function selectAffordable({ agentless }: PairContext, from: PairGroup, { end, key }: PairTarget): SourceSet {

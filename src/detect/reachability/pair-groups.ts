@@ -82,6 +82,7 @@ export class PairGroup implements SenderList {
   readonly repliers: SenderList
   private readonly names = new Map<string | undefined, SourceNames<BaselineSource>>()
   private readonly selections = new Map<string, SourceSet>()
+  private tenants: readonly string[] | undefined
 
   constructor(
     list: SourceList,
@@ -116,6 +117,12 @@ export class PairGroup implements SenderList {
         SourceSet.of(this.endpoints, (end) => end.source !== undefined && matches(end)),
       )
     return this.selections.get(key)!
+  }
+
+  /** Lists the VRFs of the sources of learned pairs. */
+  listTenants(): readonly string[] {
+    this.tenants ??= [...new Set(this.endpoints.flatMap(({ source, tenant }) => (source && tenant) || []))]
+    return this.tenants
   }
 
   listOwnIndexes({ owners }: PairTarget): number[] {

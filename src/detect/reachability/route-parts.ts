@@ -1,7 +1,7 @@
 import { containsSubnet, isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
-import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
+import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import { findLinkPorts } from '../../network/expectations/route-losses.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
@@ -10,16 +10,16 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { DISCARD_TYPES } from '../../network/forwarding/policy-rules.ts'
 import { getFact } from '../../network/forwarding/stop-traits.ts'
-import { findSubnetOwners } from '../../network/graph/endpoints.ts'
+import { findSubnetOwners, findSubnetVrfs } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
+import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { FindingPart, TestFinding } from '../check-engine/types.ts'
 import type { TrafficLoss } from '../definitions/alerts/diagnosis.ts'
 import { createTally } from './forwarding-paths.ts'
-import { type AttachedHost, evaluateGateways } from './gateways.ts'
+import { type AttachedHost, evaluateGateways, toEndpointKey } from './gateways.ts'
 import { findOverriddenDefault } from './overridden-default.ts'
 import { diagnoseDrop, groupIntoParts, isGap, listDistinct } from './stop-diagnosis.ts'
 import { toUnverifiedPart } from './unverified-paths.ts'
@@ -124,12 +124,14 @@ function listReceivers(
   snapshot: NetworkState,
 ): string[] {
   const tables = findPaths(snapshot).network.getRoutes(nodes[0]!)
-  const isLost = ({ ip, tenant = vrf }: Host) =>
-    tenant === vrf &&
+  const isLost = ({ key, ip, tenant = vrf }: Host) =>
     containsSubnet(prefix, parsePrefix(ip)!) &&
+    (tenant === vrf || listSenderVrfs(snapshot, key).has(vrf)) &&
     (tables?.lookUp(vrf, ip)?.prefix.length ?? 0) <= prefix.length
   const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
-  const attached = origins.filter((hostname) => owners.includes(hostname))
+  // A router that leaks a subnet keeps it in its own VRF.
+  const isLeaked = findSubnetVrfs(snapshot).get(prefix.text)?.has(vrf) === false
+  const attached = origins.filter((name) => owners.includes(name) && !(isLeaked && nodes.includes(name)))
   const lost = prefix.length > 0 ? hosts.filter(isLost).map(({ hostname }) => hostname) : []
   // A link has only the addresses of its routers, of which one may have no agent.
   const { expectations, edges } = Baseline.of(snapshot.baseline)
@@ -138,11 +140,27 @@ function listReceivers(
     (owners.length > 0 && edges.gateways.some(({ ip }) => containsSubnet(prefix, parsePrefix(ip)!)))
   if (isUplink) return lost
   if (findLinkPorts(snapshot, { prefix, origins }) && lost.every((name) => origins.includes(name))) return []
+  if (isLeaked && lost.length > 0) return [...lost, ...attached]
   return [...lost, ...(attached.length > 0 ? attached : [prefix.text])]
 }
 
+const getSenderVrfs = memoizeByIdentity(
+  (_: NetworkState) => new IdentityCache<ReadonlySet<BaselineSource>, ReadonlySet<string | undefined>>(),
+)
+
+/** Returns the VRFs of the hosts that are expected to reach a host. */
+function listSenderVrfs(snapshot: NetworkState, key: Host['key']): ReadonlySet<string | undefined> {
+  const sources = Baseline.of(snapshot.baseline).getSources(key)
+  return getSenderVrfs(snapshot).get(
+    sources,
+    () => new Set(listHosts(snapshot).flatMap((host) => (sources.has(host.key) ? host.tenant : []))),
+  )
+}
+
 /** The hostname of one without an agent is its address. */
-type Host = Pick<AttachedHost, 'hostname' | 'ip' | 'subnetText' | 'gateways' | 'tenant'>
+type Host = Pick<AttachedHost, 'hostname' | 'ip' | 'subnetText' | 'gateways' | 'tenant'> & {
+  readonly key: DestinationKey<'host' | 'endpoint'>
+}
 
 const listHosts = memoizeByIdentity((snapshot: NetworkState): readonly Host[] => {
   const paths = findPaths(snapshot)
@@ -151,10 +169,14 @@ const listHosts = memoizeByIdentity((snapshot: NetworkState): readonly Host[] =>
   const context = { ...paths, snapshot, baseline, tally: createTally(snapshot) }
   const routerIps = new Set(agentless.gateways.map(({ ip }) => ip))
   return [
-    ...evaluateGateways(context, paths.endpoints.hosts),
+    ...evaluateGateways(context, paths.endpoints.hosts).map((host) => ({
+      ...host,
+      key: toEndpointKey(host),
+    })),
     ...listAgentlessEndpoints(snapshot, paths, agentless)
       .filter(({ isAttached, ip }) => isAttached && !routerIps.has(ip))
-      .map(({ ip, vrf, entries, attachment }) => ({
+      .map(({ key, ip, vrf, entries, attachment }) => ({
+        key: key as DestinationKey<'endpoint'>,
         hostname: ip,
         ip,
         subnetText: attachment.subnet ?? '',

@@ -51,6 +51,8 @@ export class RouteHoldings {
   private names = new SourceNames<string>([])
   /** By VRF: each prefix that a node has learned, and the default routes. */
   private readonly candidates = new Map<string, Set<RoutePrefix>>()
+  /** By VRF: each other prefix that a node has had a route for. */
+  private readonly configured = new Map<string, Set<RoutePrefix>>()
   private readonly holdings = new Map<string, Map<RoutePrefix, RouteHolding>>()
   /** By hostname, then `<table> <prefix>`. */
   private readonly discards = new Map<string, Map<string, VrfPrefix>>()
@@ -85,8 +87,8 @@ export class RouteHoldings {
       this.hostnames = hostnames
       this.tables = hostnames.map(() => undefined)
       this.names = new SourceNames(hostnames)
-      for (const memory of [this.candidates, this.holdings, this.discards, this.learners, this.finders])
-        memory.clear()
+      const { candidates, configured, holdings, discards, learners, finders } = this
+      for (const memory of [candidates, configured, holdings, discards, learners, finders]) memory.clear()
     }
     // This drops the sets of holders that no prefix has any more.
     if (this.names.size > 2 * registry.prefixes.length * this.holdings.size)
@@ -107,8 +109,8 @@ export class RouteHoldings {
         const vrf = table === LOCAL_TABLE ? MAIN_TABLE : table
         this.holdings.get(vrf)?.delete(prefix)
         isLearner ||= action?.isLearned === true
-        if (isUsable(action) && (action!.isLearned || prefix.length === 0))
-          (this.candidates.get(vrf) ?? this.candidates.set(vrf, new Set()).get(vrf)!).add(prefix)
+        const index = action?.isLearned || prefix.length === 0 ? this.candidates : this.configured
+        if (isUsable(action)) (index.get(vrf) ?? index.set(vrf, new Set()).get(vrf)!).add(prefix)
         if (action && prefix.length > 0 && !isUsable(action) && DISCARD_TYPES.includes(action.type))
           discards.set(`${table} ${prefix.text}`, { vrf, prefix })
         else if (discards.size > 0) discards.delete(`${table} ${prefix.text}`)
@@ -142,6 +144,12 @@ export class RouteHoldings {
   /** Lists, by VRF, the default routes and the prefixes that a node has learned at some time. */
   listCandidates(): ReadonlyMap<string, ReadonlySet<RoutePrefix>> {
     return this.candidates
+  }
+
+  /** True if any node has a usable route for exactly this prefix. Asking for others costs no memory. */
+  isRouted(vrf: string, prefix: RoutePrefix): boolean {
+    const isKnown = this.candidates.get(vrf)?.has(prefix) || this.configured.get(vrf)?.has(prefix)
+    return isKnown === true && this.get(vrf, prefix).holders.size > 0
   }
 
   /** Lists the routes of a node that discard less than everything. */

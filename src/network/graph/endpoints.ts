@@ -14,7 +14,7 @@ import { type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
-import { linkTable } from '../../tables/link/link.ts'
+import { LOOPBACK_TYPES, linkTable } from '../../tables/link/link.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
@@ -99,6 +99,11 @@ export function findSubnetOwners(snapshot: NetworkState): ReadonlyMap<string, re
   return snapshot.keep(EndpointFinder).find(snapshot).subnetOwners
 }
 
+/** Returns the VRFs that have each subnet on an interface. A host has no part in a default VRF. */
+export function findSubnetVrfs(snapshot: NetworkState): ReadonlyMap<string, ReadonlySet<string>> {
+  return snapshot.keep(EndpointFinder).find(snapshot).subnetVrfs
+}
+
 /** Returns the addresses from which routers send. */
 export const listRouterSources = ({ routers }: Endpoints, version: 4 | 6): RouterEndpoint[] =>
   routers.filter(({ ip, isPrimary, vnis }) => getIpVersion(ip) === version && (isPrimary || vnis.length > 0))
@@ -117,6 +122,7 @@ const parseSubnet = memoizeText((text): Pick<HostEndpoint, 'subnet' | 'subnetTex
 interface FoundEndpoints {
   readonly endpoints: Endpoints
   readonly subnetOwners: ReadonlyMap<string, readonly string[]>
+  readonly subnetVrfs: ReadonlyMap<string, ReadonlySet<string>>
 }
 
 class EndpointFinder {
@@ -174,7 +180,11 @@ function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
     if (owners.length > 0) subnetOwners.set(text, [...new Set(owners.map(({ hostname }) => hostname))])
   }
   const routerNames = new Set(nodes.flatMap(({ hostname, isRouter }) => (isRouter ? hostname : [])))
-  return { endpoints: { routers, hosts, furtherAddresses, routerNames }, subnetOwners }
+  const isRouted = ({ hostname, vrf }: NodeAddress) => vrf !== 'default' || routerNames.has(hostname)
+  const subnetVrfs = new Map(
+    [...bySubnet].map(([text, members]) => [text, new Set(members.filter(isRouted).map(({ vrf }) => vrf))]),
+  )
+  return { endpoints: { routers, hosts, furtherAddresses, routerNames }, subnetOwners, subnetVrfs }
 }
 
 const NODE_TABLES = [
@@ -186,7 +196,6 @@ const NODE_TABLES = [
   ...ROUTING_PROTOCOL_TABLES,
   vrrpTable,
 ]
-const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
 
 const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints => {
   const readRows = (table: Table) => snapshot.rows(table, hostname)

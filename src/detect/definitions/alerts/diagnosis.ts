@@ -84,6 +84,10 @@ export function limitFlowNames(all: readonly string[]): string[] {
   return names.length > MAX_NAMED_FLOWS ? [...names.slice(0, MAX_NAMED_FLOWS), UNNAMED_FLOWS] : names
 }
 
+/** Names a route by its origins instead of its VRF, whose name differs between a PE and a CE router. */
+export const identifyRoute = ({ target, origins }: RouteGap): string =>
+  origins.length > 0 ? `${target.split(' ')[0]} from ${origins.toSorted()}` : target
+
 export interface RouteGap {
   /** The address or prefix, as a title names it. */
   readonly target: string
