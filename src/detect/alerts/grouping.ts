@@ -109,7 +109,7 @@ export class CauseGrouper {
     this.looseGaps = loose.filter(
       ({ condition }) => getDiagnosis(condition).gap && !restsOnLaggingTables(condition, this.context),
     )
-    for (const fault of faults.sort((a, b) => a.rank - b.rank || a.detectedAt - b.detectedAt)) {
+    for (const fault of sortCausesFirst(faults)) {
       const group = this.place(fault)
       if (!groups.has(group)) groups.set(group, fault)
     }
@@ -336,6 +336,25 @@ export class CauseGrouper {
   }
 }
 
+/** An interface follows those that it runs over. Its rank cannot show that: a VLAN has one, and its bond two. */
+function sortCausesFirst(faults: readonly Fault[]): Set<Fault> {
+  const links = new Map(
+    faults
+      .filter(({ kind }) => kind === 'link-down')
+      .flatMap((fault) => fault.listKeys('objects').map((key) => [key, fault] as const)),
+  )
+  const sorted = new Set<Fault>()
+  const seen = new Set<Fault>()
+  const visit = (fault: Fault | undefined) => {
+    if (!fault || seen.has(fault)) return
+    seen.add(fault)
+    if (fault.kind === 'link-down') for (const key of fault.listKeys('needs')) visit(links.get(key))
+    sorted.add(fault)
+  }
+  for (const fault of faults.toSorted((a, b) => a.rank - b.rank || a.detectedAt - b.detectedAt)) visit(fault)
+  return sorted
+}
+
 function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: Fault): boolean {
   const isShut = members.some(({ condition }) => getDiagnosis(condition).isShut)
   if (getKind(cause) === 'silent') return !isShut
@@ -345,8 +364,8 @@ function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: 
   )
   if (getDiagnosis(cause.condition).isBounce && isConfigured) return false
   // A bond or a bridge that has outlived one of its ports does not depend on it.
-  const isCarrier = kind === 'link-down' && getKind(cause) === kind
-  return getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > ONSET_MS)
+  if (kind === 'link-down' && getKind(cause) === kind) return detectedAt - cause.detectedAt <= ONSET_MS
+  return getCausalRank(cause.condition) <= rank
 }
 
 /** Lost redundancy is pending for so long that an unrelated link or route may fail in the meantime. */

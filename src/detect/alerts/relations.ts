@@ -45,6 +45,9 @@ const listPorts = ({ hostname, interface: port, peer, peerInterface }: Facts) =>
   ...(peer === undefined || peerInterface === undefined ? [] : [`${peer} ${peerInterface}`]),
 ]
 
+/** Settings are compared on the member ports of a bond, and sessions run on the bond or on its VLANs. */
+const listTrunk = ({ hostname, trunk }: Facts) => toKeys(`cable ${hostname}`, [trunk])
+
 const listSuspectedPorts = ({ places = [] }: Facts) => places.flatMap(({ ports }) => ports.map(formatPort))
 
 const listVnis = ({ hostname, vnis = [] }: Facts) => vnis.map((vni) => `vni ${hostname} ${vni}`)
@@ -195,11 +198,12 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       needs: listSupports(facts),
       impairs: [
         ...toKeys('cable', listPorts(facts)),
+        ...listTrunk(facts),
         ...toKeys('links', listEnds(facts)),
         ...(isMtu ? ['mtu anywhere'] : []),
         ...(facts.name === 'vlan' ? toKeys('overlay', listEnds(facts)) : []),
       ],
-      twins: [...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
+      twins: [...toKeys('cable', listPorts(facts)), ...listTrunk(facts), ...listVnis(facts)],
       bursts: toKeys(facts.name, listEnds(facts)),
       // One small MTU also fails the bridges and subnets that cross the port.
       minBurst: isMtu ? 2 : 3,
@@ -270,6 +274,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...toKeys('cable', listPorts(facts)).map(
           (key, i) => [key, i === 0 && port !== undefined ? hostname : peer] as const,
         ),
+        ...listTrunk(facts).map((key) => [key, hostname] as const),
         ...toSuspects(['transport'], isRouted ? ends : []),
       ]),
       // A port on a LAN has sessions to several peers, and two nodes can have several cables.

@@ -3,11 +3,12 @@ import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
-import { MAX_STACK_DEPTH } from '../../tables/link/link.ts'
+import { isBondType, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
+import { isCabledPort } from '../check-engine/link-pairs.ts'
 import { oneWayLldpTest } from '../checks/lldp-gaps.ts'
 import {
   type Diagnosis,
@@ -100,7 +101,9 @@ export function diagnosePort(
   const vnis = [link, ...below].flatMap((row) => (row?.vni == null ? [] : String(row.vni)))
   const isSpare = ends.length === 2 && ends.some((end) => isSparePort(snapshot, neighbors, end))
   const isSeenByPeer = peer !== undefined && isDown(snapshot.findLink(peer, neighbor?.peerInterface))
+  const trunk = findTrunk(link, hostname, snapshot)
   return {
+    ...(trunk !== undefined && { trunk }),
     ...(neighbor && { peerInterface: neighbor.peerInterface }),
     ...(carriers.length > 0 && { carriers }),
     ...(shutPort && { shutPort }),
@@ -111,6 +114,13 @@ export function diagnosePort(
 }
 
 const isDown = (link: Row | undefined): boolean => link?.state === 'down'
+
+function findTrunk(link: Row | undefined, hostname: string, snapshot: NetworkState): string | undefined {
+  const master = snapshot.findLink(hostname, link?.master)
+  if (master && isBondType(master.type)) return String(master.interface)
+  const parent = link?.type === 'vlan' ? snapshot.findLink(hostname, link.parent) : undefined
+  return parent && isCabledPort(parent) ? String(parent.interface) : undefined
+}
 
 function listLinksBelow(top: Row | undefined, hostname: string, snapshot: NetworkState): Row[] {
   const found = new Set<Row>()

@@ -138,6 +138,8 @@ export interface Diagnosis {
   readonly peerInterface?: string
   /** The interfaces of the node that are down, and that this one runs over. */
   readonly carriers?: readonly string[]
+  /** The bond of a member port, or the port or bond that a VLAN interface is on. */
+  readonly trunk?: string
   /** The interface that was shut down, at either end, below, or as its bridge. */
   readonly shutPort?: PortName
   /** Set at the end of a session that was shut down or removed. */
