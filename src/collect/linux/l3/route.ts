@@ -104,7 +104,7 @@ function toRouteRow(item: JsonObject, { prefix, vrf, objects, shadowed }: RouteC
   const protocol = getString(item, 'protocol') ?? ''
   const notes = [...formatRouteNotes(item), ...(shadowed.has(item) ? ['shadowed'] : [])]
   return {
-    vrf: vrf(getString(item, 'table') ?? 'main'),
+    vrf: vrf(getRouteTable(item)),
     prefix,
     type,
     metric: getNumber(item, 'metric') ?? 0,
@@ -117,6 +117,11 @@ function toRouteRow(item: JsonObject, { prefix, vrf, objects, shadowed }: RouteC
 /** iproute2 before 5.0 prints the type without a key. */
 function getRouteType(item: JsonObject): string {
   return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
+}
+
+/** Before 6.3, iproute2 prints the table in which an SRv6 action looks up packets first, under the same key. */
+function getRouteTable(item: JsonObject): string {
+  return getString(item, 'table#2') ?? getString(item, 'table') ?? 'main'
 }
 
 function toPrefix(dst: string, kind: KernelObjectKind): string {
@@ -151,7 +156,7 @@ function applyRouteEvent(
 }
 
 function getRouteIdentity(item: JsonObject): string {
-  return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
+  return [getRouteTable(item), ...['tos', 'metric', 'from'].map((field) => String(item[field]))].join(' ')
 }
 
 /** Returns a route's paths as comparable strings, without transient flags. */
