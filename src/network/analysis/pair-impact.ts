@@ -99,6 +99,7 @@ function assessPair(
   if (!(reply & MAY_ARRIVE)) return undefined
   if (isDetached) return 'no-cabling'
   const both = request | reply
+  if (both & FATE.unknown && isEnclosed(context, hostname, ends)) return 'no-cabling'
   if (both & CHANGE.lost) {
     const island = findIsland(hostname)
     // A path that leaves the monitored network may end at another owner of the address.
@@ -111,6 +112,22 @@ function assessPair(
   if (both & CHANGE.lost) return request & reply & CHANGE.avoided ? 'withdrawal' : 'no-next-hop'
   if (both & CHANGE.doubtful) return 'doubtful-path'
   return request & reply & FATE.delivered ? 'survives' : undefined
+}
+
+/**
+ * True if the failure leaves a node no cable toward a target, and none out of the monitored network. That
+ * also decides a path that cannot be traced, such as one over MPLS.
+ */
+function isEnclosed(
+  { findIsland, mayReroute }: ImpactContext,
+  hostname: string,
+  ends: readonly FlowEndpoint[],
+): boolean {
+  const island = findIsland(hostname)
+  return (
+    !island.has(OUTSIDE) &&
+    !ends.some((end) => island.has(end.hostname) || mayReroute(hostname, end.hostname))
+  )
 }
 
 /** Sums up the replies of a target's owners that stay up. It is cut only if each of them is. */
