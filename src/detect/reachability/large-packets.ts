@@ -2,7 +2,12 @@ import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatPort, type PortRef } from '../../network/cabling/ports.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
 import { Deadline } from '../../network/evaluate/deadline.ts'
-import { type BlackHole, evaluatePathMtus, type PathMtuResult } from '../../network/evaluate/path-mtu.ts'
+import {
+  type BlackHole,
+  evaluatePathMtus,
+  type NarrowCrossing,
+  type PathMtuResult,
+} from '../../network/evaluate/path-mtu.ts'
 import { evaluateSizeFilters, type SizeDrop } from '../../network/evaluate/size-filters.ts'
 import { isAgentless, type SizeGap } from '../../network/evaluate/tcp-segments.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
@@ -26,6 +31,7 @@ import { WHOLE_NETWORK } from '../check-engine/evaluate.ts'
 import { toFinding, toUnknownOutcome } from '../check-engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import type { Diagnosis } from '../definitions/alerts/diagnosis.ts'
+import { findLostClamps, observeClamps } from './lost-clamps.ts'
 import { findLoweredMtus } from './lowered-mtus.ts'
 import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
 import { listTransferEnds } from './transfer-ends.ts'
@@ -48,9 +54,10 @@ export const largePacketsTest: CheckTest = {
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot) {
     const deadline = new Deadline(MAX_DURATION_MS)
-    const { losses, gaps } = evaluateSizes(snapshot, deadline)
+    const { losses, crossings, gaps } = evaluateSizes(snapshot, deadline)
     const lossesByNode = Map.groupBy(losses, ({ hostname }) => hostname)
     const lowered = findLoweredMtus(findPaths(snapshot).network, Baseline.of(snapshot.baseline))
+    const unclamped = findLostClamps(crossings, Baseline.of(snapshot.baseline))
     const gapsByNode = Map.groupBy(gaps, ({ hostname }) => hostname)
     const late = deadline.isMissed
       ? toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
@@ -58,6 +65,7 @@ export const largePacketsTest: CheckTest = {
     return (hostname) => {
       const findings = (lossesByNode.get(hostname) ?? []).map(describeLoss)
       if (lowered.has(hostname)) findings.push(lowered.get(hostname)!)
+      findings.push(...(unclamped.get(hostname) ?? []))
       const reasons = new Set(gapsByNode.get(hostname)?.map(({ why }) => why))
       return { checked: findings.length, findings: [...findings, ...late, ...[...reasons].map(describeGap)] }
     }
@@ -87,11 +95,11 @@ interface SizeLoss {
 function evaluateSizes(
   snapshot: NetworkState,
   { hasTime }: Deadline,
-): { readonly losses: SizeLoss[]; readonly gaps: SizeGap[] } {
+): { readonly losses: SizeLoss[]; readonly crossings: NarrowCrossing[]; readonly gaps: SizeGap[] } {
   const paths = findPaths(snapshot)
   const { graphs, endpoints } = paths
   // Both faults take a packet filter. `check mtu` finds the links that lose large frames by themselves.
-  if (!graphs.hasFilters) return { losses: [], gaps: [] }
+  if (!graphs.hasFilters) return { losses: [], crossings: [], gaps: [] }
   const baseline = Baseline.of(snapshot.baseline)
   const agentless = recallAgentless(paths, baseline)
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
@@ -110,7 +118,7 @@ function evaluateSizes(
     if (loss) losses.push(loss)
     else gaps.push({ hostname: atPort[0]!.hop.hostname, why: 'assumed-mtu' })
   }
-  return { losses, gaps }
+  return { losses, crossings: pathMtus.flatMap((result) => result.crossings), gaps }
 }
 
 function evaluateBlackHoles(
@@ -123,7 +131,7 @@ function evaluateBlackHoles(
 }
 
 /**
- * Adds the sizes that the ports toward devices without an agent carry.
+ * Adds the sizes that the ports toward devices without an agent carry, and the clamps that fit them.
  * @param observations has those devices
  */
 export function observeLargePackets(snapshot: NetworkState, observations: Observations): void {
@@ -131,8 +139,9 @@ export function observeLargePackets(snapshot: NetworkState, observations: Observ
   const paths = findPaths(snapshot)
   const edges = toEdgeMemory(observations)
   const context = new EvaluationContext(snapshot, paths, edges.gateways, deadline.hasTime)
-  const isSearched = paths.graphs.hasFilters && edges.hosts.length > 0
-  const blocked = (isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, edges) : [])
+  const isSearched = paths.graphs.hasFilters && edges.hosts.length + edges.gateways.length > 0
+  const results = isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, edges) : []
+  const blocked = results
     .flatMap(({ blackHoles }) => blackHoles)
     .flatMap(({ alike, behind }) => [...alike, ...behind].filter(isAgentless))
   const baseline = Baseline.of(snapshot.baseline)
@@ -140,6 +149,12 @@ export function observeLargePackets(snapshot: NetworkState, observations: Observ
   const doubtful = new Set([...blocked, ...cutOff].map(formatPort))
   const isDoubtful = (port: PortRef) => deadline.isMissed || doubtful.has(formatPort(port))
   observeEdgeMtus(paths.network, baseline, observations, edges, isDoubtful)
+  observeClamps(
+    results.flatMap(({ crossings }) => crossings),
+    baseline,
+    observations,
+    deadline.isMissed,
+  )
 }
 
 /** A host without an agent may have a small MTU on purpose, so its black hole is a loss only if it is new. */

@@ -8,7 +8,7 @@
 
 import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import type { TraceInterface } from '../cabling/ports.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type TraceHop, type TracePath } from '../forwarding/path.ts'
@@ -19,7 +19,14 @@ import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/
 import { toPacketKind } from '../graph/packet-kinds.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths, sendFromAll } from './one-way.ts'
-import { getEndpointMtu, isAgentless, isCertain, SegmentTracer, type SizeGap } from './tcp-segments.ts'
+import {
+  getEndpointMtu,
+  isAgentless,
+  isCertain,
+  isDelivered,
+  SegmentTracer,
+  type SizeGap,
+} from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
 const ERROR_BYTES = { 4: 576, 6: 1280 }
@@ -48,8 +55,15 @@ interface NarrowRouter extends FlowEndpoint {
   readonly receivers: readonly (readonly HostEndpoint[])[]
 }
 
+/** A narrow port on a path across a device without an agent, which may lower the MSS unseen. */
+export interface NarrowCrossing extends PortRef {
+  /** True if the monitored nodes alone make the segments fit. */
+  readonly isFitting: boolean
+}
+
 export interface PathMtuResult {
   readonly blackHoles: BlackHole[]
+  readonly crossings: NarrowCrossing[]
   /** Those of the routers whose errors are dropped. */
   readonly gaps: SizeGap[]
 }
@@ -69,7 +83,7 @@ export function evaluatePathMtus(
     .filter((hostname) => !nodes.getFacts(nodes.getNode(hostname)).blocker)
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
-  const result: PathMtuResult = { blackHoles: [], gaps: [] }
+  const result: PathMtuResult = { blackHoles: [], crossings: [], gaps: [] }
   for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version)) {
     // A host with an agent comes first, since its MTU is known.
     const receivers = router.receivers
@@ -80,6 +94,7 @@ export function evaluatePathMtus(
       if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
       const search = new BlackHoleSearch(context, router)
       const found = search.find(sampleHosts(network, alike), receivers)
+      result.crossings.push(...search.crossings)
       if (found) result.blackHoles.push({ ...found, alike, behind: receivers })
       else if (search.gap) result.gaps.push({ hostname: router.hostname, why: search.gap })
     }
@@ -184,6 +199,7 @@ function listUnwarnedHosts(
 class BlackHoleSearch {
   /** Set if a black hole may have been missed. */
   gap: SizeGap['why'] | undefined
+  readonly crossings: NarrowCrossing[] = []
   private readonly context: EvaluationContext
   private readonly router: NarrowRouter
   private readonly tracer: SegmentTracer
@@ -224,12 +240,23 @@ class BlackHoleSearch {
     const size = path && tracer.findSegmentSize(path, sender, receiver)
     if (!path || size === undefined) {
       if (tracer.traceData(receiver, sender).length > 0) this.gap = 'unverified'
+      this.recordCrossing(paths.find(isDelivered), sender, receiver)
       return undefined
     }
     const hop = path.hops.find(({ outRouterIf, mtu }) => outRouterIf !== null && mtu !== null && mtu < size)
     if (hop?.hostname !== router.hostname) return undefined
     const errorEnd = this.findErrorDrop(hop, sender, path)
     return errorEnd && { receiver, hop, errorEnd }
+  }
+
+  private recordCrossing(path: TracePath | undefined, sender: HostEndpoint, receiver: HostEndpoint): void {
+    const { router, tracer } = this
+    const hop = path?.hops.find(({ hostname, outRouterIf }) => hostname === router.hostname && outRouterIf)
+    if (!path || !hop?.mtu || hop.mtu >= getEndpointMtu(this.context.network, sender)) return
+    if (!tracer.mayConnect(sender, receiver) && !tracer.mayConnect(receiver, sender)) return
+    const size = tracer.findSegmentSize(path, sender, receiver, isDelivered)
+    if (size !== undefined)
+      this.crossings.push({ hostname: hop.hostname, interface: hop.outRouterIf!, isFitting: size <= hop.mtu })
   }
 
   private findErrorDrop(

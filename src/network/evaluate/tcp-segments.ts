@@ -28,7 +28,7 @@ export interface SizeGap {
   readonly why: 'too-many-hosts' | 'too-many-paths' | 'unverified' | 'assumed-mtu'
 }
 
-const isDelivered = ({ end }: TracePath): boolean => end.verdict === 'delivered'
+export const isDelivered = ({ end }: TracePath): boolean => end.verdict === 'delivered'
 
 /** A device without an agent may clamp, so a path across one is not certain. */
 export const isCertain = (path: TracePath): boolean => isDelivered(path) && isWayVerified(path)

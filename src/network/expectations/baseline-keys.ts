@@ -41,6 +41,8 @@ type DestinationFields =
     }
   /** The packets that a port carries to and from devices without an agent. The source is the node itself. */
   | { readonly kind: 'mtu'; readonly hostname: string; readonly interface: string; readonly bytes: number }
+  /** A narrow port that segments fit, on a path across a router without an agent. The source is its node. */
+  | { readonly kind: 'clamp'; readonly hostname: string; readonly interface: string }
   /** A TCP port in steady use. A source is a `client` in that VRF. */
   | { readonly kind: 'flow'; readonly vrf: string; readonly ip: string; readonly port: number }
   /** A TCP port that clients from outside use. The source is the node itself. */
@@ -105,6 +107,8 @@ function formatName(fields: Fields): string {
       return `${fields.hostname} ${fields.interface} ${fields.ip}`
     case 'mtu':
       return `${fields.hostname} ${fields.interface} ${fields.bytes}`
+    case 'clamp':
+      return `${fields.hostname} ${fields.interface}`
     case 'flow':
     case 'service':
       return `${fields.vrf} ${fields.ip} ${fields.port}`
@@ -161,6 +165,9 @@ export const toAnnouncementKey = (
 
 export const toMtuKey = (hostname: string, port: string, bytes: number): DestinationKey<'mtu'> =>
   intern({ kind: 'mtu', hostname, interface: port, bytes })
+
+export const toClampKey = (hostname: string, port: string): DestinationKey<'clamp'> =>
+  intern({ kind: 'clamp', hostname, interface: port })
 
 export type FlowKey = DestinationKey<'flow' | 'service'>
 
@@ -221,6 +228,7 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'announcement' && words.length > 2) return toAnnouncementKey(first, joinFrom(1), last)
   if (kind === 'mtu' && words.length > 2 && Number(last) > 0)
     return toMtuKey(first, joinFrom(1), Number(last))
+  if (kind === 'clamp' && words.length > 1) return toClampKey(first, words.slice(1).join(' '))
   if ((kind === 'flow' || kind === 'service') && words.length === 3 && parsePrefix(second))
     return toFlowKey(kind, first, second, Number(last))
   if (kind === 'table' && (last === '4' || last === '6'))

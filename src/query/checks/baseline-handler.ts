@@ -54,6 +54,7 @@ const KIND_TITLES = {
   gateway: 'next hop',
   announcement: 'announcement',
   mtu: 'MTU',
+  clamp: 'MSS clamp',
   flow: 'flow',
   service: 'flow from outside',
 } as const

@@ -203,6 +203,51 @@ describe('a path that is smaller than its hosts', () => {
   })
 })
 
+describe('a narrow link to a router without an agent', () => {
+  /** The provider routes between the sites, whose uplinks carry 1400 bytes. */
+  function createUplinks(forward) {
+    const network = twoSites('gre', false)
+    network.drop('tunnel', () => true)
+    for (const table of ['link', 'address', 'route'])
+      network.drop(table, ({ row }) => JSON.stringify(row).includes('tun0'))
+    for (const n of [1, 2]) {
+      network.change(`h${n}`, 'eth1', { mtu: 1500 }).change(`site${n}`, 'eth2', { mtu: 1500 })
+      network.change(`site${n}`, 'eth1', { mtu: 1400 })
+      network.put('bgp', `site${n}`, { vrf: 'default', peerName: `192.0.${n}.1`, state: 'established' })
+    }
+    putChain(network, 'h1', 'input', [NO_ERRORS])
+    return putChain(network, 'site1', 'forward', forward)
+  }
+
+  /** A path across the provider is only followed once its gateways have been learned. */
+  async function listClampPages(before, after) {
+    const { baseline } = await createUplinks(before).learn()
+    return listPages(
+      () => Object.assign(createUplinks(before), { baseline }),
+      () => createUplinks(after),
+    )
+  }
+
+  it('warns when it loses its clamp', async () => {
+    expect(await listClampPages([CLAMP], [])).toEqual([
+      expect.stringMatching(/^WARNING .* no longer clamped to fit site1 eth1/),
+    ])
+  })
+
+  it('does not page if it has never had one, since that router may clamp', async () => {
+    expect(await listClampPages([], [])).toEqual([])
+  })
+
+  it('expects its clamp until the loss is accepted', async () => {
+    const network = await (await createUplinks([CLAMP]).learn()).learn()
+    const accept = async () => (await network.editBaseline({ accept: 'all' })).accepted
+    await network.drop('ruleset', ({ hostname }) => hostname === 'site1').learn()
+    expect(await accept()).toHaveLength(1)
+    await network.learn()
+    expect(await accept()).toEqual([])
+  })
+})
+
 describe('hosts without an agent', () => {
   /** site1 and site2 are routers, and only h1 has an agent. */
   function createBranch(forward) {
