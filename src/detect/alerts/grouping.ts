@@ -336,7 +336,7 @@ export class CauseGrouper {
   }
 }
 
-/** An interface follows those that it runs over. Its rank cannot show that: a VLAN has one, and its bond two. */
+/** An interface follows its carriers. Its rank only counts them: a VLAN has one, and its bond two. */
 function sortCausesFirst(faults: readonly Fault[]): Set<Fault> {
   const links = new Map(
     faults

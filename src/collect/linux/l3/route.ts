@@ -119,7 +119,7 @@ function getRouteType(item: JsonObject): string {
   return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
 }
 
-/** Before 6.3, iproute2 prints the table in which an SRv6 action looks up packets first, under the same key. */
+/** Before 6.3, iproute2 prints the table of an SRv6 action first, under the same key. */
 function getRouteTable(item: JsonObject): string {
   return getString(item, 'table#2') ?? getString(item, 'table') ?? 'main'
 }
