@@ -22,7 +22,7 @@ export const MACHINE_TABLE_NAMES: readonly string[] = [
 ]
 
 /** A bridge only switches, so its other tables are empty. */
-const BRIDGE_TABLE_NAMES = ['link', 'mac', 'vlan', 'stp', 'forwarding', 'filter', 'carrier']
+const BRIDGE_TABLE_NAMES = ['link', 'mac', 'vlan', 'stp', 'forwarding', 'filter', 'ruleset', 'carrier']
 
 /** These sources read nothing. They make the collector parse a table when the cables may have changed. */
 const lldpSource = defineSysctlSource('cables', [], { dependsOn: { table: 'link', ms: 0 } })
@@ -71,9 +71,7 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
       ],
       parse(outputs, at) {
         if (name === 'ruleset' && !isInstalled('nft') && options.namespace.hasNftables())
-          throw new Error(
-            'the node has nftables rules, and this machine lacks nft (apt-get install nftables)',
-          )
+          throw new Error('there are nftables rules, and this machine lacks nft (apt-get install nftables)')
         return parseRows(createFilter(), () => table.parse(outputs, at))
       },
       ...(incremental && {
@@ -109,9 +107,9 @@ function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions)
   const hasPorts = () =>
     hasKind(undefined)() ||
     namespace.listLinks().some(({ name, kind }) => /^swp/.test(name) && kind !== 'veth')
-  const hasNftables = () => !isBridge && namespace.hasNftables()
+  const hasNftables = () => namespace.hasNftables()
   const hasIptables = () =>
-    !isBridge && access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
+    access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
   const hasUserspaceStp = () =>
     access.enter(() =>
       listDirectory('/sys/class/net').some(
@@ -129,10 +127,11 @@ function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions)
     ['mstpctl', hasUserspaceStp],
     ['route table names', () => access.hasTableNames()],
     ['rule table names', () => access.hasTableNames()],
-    ['nftables', hasNftables],
+    // The counters of this machine's chains count other traffic than the lab's.
+    ['nftables', () => !isBridge && hasNftables()],
     ['ruleset', hasNftables],
     ['iptables', hasIptables],
     ['ipset', () => hasNftables() || hasIptables()],
-    ['ebtables', () => !isBridge && hasKind('bridge')()],
+    ['ebtables', hasKind('bridge')],
   ])
 }

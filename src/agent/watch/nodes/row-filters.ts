@@ -44,7 +44,7 @@ function removeHops(route: Row, routes: readonly Row[], managementInterface: str
 /** A hop is `10.9.2.2: swp2` or `swp2`, followed by any attributes in parentheses. */
 const getHopInterface = (hop: string) => hop.split(' (')[0]!.split(': ').at(-1)
 
-/** Keeps what describes one bridge of this machine as a plain switch. */
+/** Keeps what describes one bridge of this machine as a switch, and the firewall that its frames pass. */
 export function createBridgeFilter(
   links: readonly KernelLink[],
   bridge: string,
@@ -60,9 +60,9 @@ export function createBridgeFilter(
     return { ...row, type: 'eth', mtu: Math.min(Number(row.mtu), cable.peerMtu ?? Infinity) }
   }
   return (tableName, rows) => {
-    const own = rows.filter((row) => shown.has(row.interface ?? row.bridge))
-    if (tableName === 'link') return own.map((row) => ({ ...toPort(row), vrf: 'default' }))
-    // This machine's firewall is not read.
-    return tableName === 'forwarding' ? own.map((row) => ({ ...row, bridgeNetfilter: null })) : own
+    if (tableName === 'ruleset') return rows
+    // The ruleset lacks the chains of legacy ebtables.
+    const own = rows.filter((row) => shown.has(row.interface ?? row.bridge) || row.kind === 'ebtables')
+    return tableName === 'link' ? own.map((row) => ({ ...toPort(row), vrf: 'default' })) : own
   }
 }
