@@ -1,5 +1,6 @@
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
+import { BRIDGE_ROLE } from '../../base/text/net/labels.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { Alert, StoredCondition } from '../../detect/definitions/alerts/alert.ts'
 import { locateLoss } from '../../network/loss/locate.ts'
@@ -79,7 +80,7 @@ export function assessTopology(
   const lossByHost = groupByCommonEnd(lossyProbes)
   for (const [hostname, probes] of lossByHost) placer.add(toLossFinding(hostname, probes), [])
 
-  const tiers = inferTiers(graph)
+  const tiers = inferTiers(graph, (name) => state.labels.get(name)?.role === BRIDGE_ROLE)
   const deviceStates = new Map(
     state.agents.map((row) => [row.hostname, row.deviceState as TopologyNode['deviceState']]),
   )

@@ -4,7 +4,7 @@ import type { CableBundle, TopologyGraph } from './graph.ts'
 
 /** Port names typical of servers (Linux and hypervisors), or a MAC address. */
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
-/** Names of switch management ports. */
+const HOST_NAME = /^(h|host|server|srv|client|pc)[-_]?\d/
 const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /** By tier. NetBox's roles are slugs such as `tor-switch`. */
@@ -25,8 +25,12 @@ export function findTierOfRole(role: string | undefined): number | undefined {
 /**
  * Infers each node's tier from its distance to the servers: servers are 0, leaves 1, spines 2, and so on.
  * Unconnected nodes and management switches have no tier.
+ * @param isBridge true for a LAN of a lab, which adds no tier between its servers and its routers
  */
-export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<string, number | undefined> {
+export function inferTiers(
+  { nodes, bundles }: TopologyGraph,
+  isBridge: (name: string) => boolean = () => false,
+): ReadonlyMap<string, number | undefined> {
   const ports = mapPorts(bundles)
   const isHost = (name: string) => [...(ports.get(name) ?? [])].every((port) => HOST_PORT.test(port))
   const managementSwitches = new Set(
@@ -42,14 +46,17 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
     bundles.filter(({ hosts }) => !hosts.some((peer) => managementSwitches.has(peer))),
   )
   const connected = [...nodes.keys()].filter((name) => neighbors.has(name))
-  const byPorts = connected.filter(isHost)
-  // In a lab of containers, the routers' ports are named like those of servers.
-  const hosts =
-    byPorts.length < connected.length ? byPorts : connected.filter((name) => neighbors.get(name)!.size === 1)
+  const byPorts = new Set(connected.filter((name) => isBridge(name) || isHost(name)))
+  // In a lab of containers, most routers' ports are named like those of servers.
+  const isLab =
+    2 * bundles.filter(({ hosts }) => hosts.every((name) => byPorts.has(name))).length > bundles.length
+  const isLabHost = (name: string) => neighbors.get(name)!.size === 1 || HOST_NAME.test(name)
+  const hosts = [...byPorts].filter((name) => !isBridge(name) && (!isLab || isLabHost(name)))
+  const adjacent = isLab ? joinAcrossBridges(neighbors, connected.filter(isBridge)) : neighbors
   const tiers =
     hosts.length > 0
-      ? measureDistances(neighbors, hosts, 0)
-      : measureDistances(neighbors, guessLeaves(neighbors), 1)
+      ? measureDistances(adjacent, hosts, 0)
+      : measureDistances(adjacent, guessLeaves(neighbors), 1)
   // Treat switches that no server can reach as leaves.
   for (const name of connected) if (!tiers.has(name)) tiers.set(name, 1)
   return lowerBorderLeaves(tiers, neighbors)
@@ -65,6 +72,13 @@ function mapPorts(bundles: readonly CableBundle[]): ReadonlyMap<string, Readonly
 }
 
 type Neighbors = ReadonlyMap<string, ReadonlySet<string>>
+
+function joinAcrossBridges(neighbors: Neighbors, bridges: readonly string[]): Neighbors {
+  const joined = new Map(neighbors)
+  for (const members of bridges.map((name) => neighbors.get(name)!))
+    for (const name of members) joined.set(name, new Set([...joined.get(name)!, ...members]))
+  return joined
+}
 
 function measureDistances(
   neighbors: Neighbors,

@@ -8,6 +8,7 @@ const ROW_LEVELS: Readonly<Record<string, readonly EventLevel[]>> = {
   Warnings: ['warning'],
   Other: ['unused', 'good'],
 }
+const MAX_SPAN_WITH_SECONDS_MS = 10 * 60_000
 const BUCKET_COUNT = 96
 
 interface TimelineProps {
@@ -21,6 +22,8 @@ interface TimelineProps {
 export function Timeline({ events, from, until }: TimelineProps) {
   const zone = useTimeZone()
   const toTime = (fraction: number) => from + fraction * (until - from)
+  // A history that has just begun would repeat the same minute.
+  const tickPart = until - from < MAX_SPAN_WITH_SECONDS_MS ? [11, 19] : [5, 16]
   const toBucket = ({ time }: NetworkEvent) =>
     Math.min(
       BUCKET_COUNT - 1,
@@ -51,7 +54,7 @@ export function Timeline({ events, from, until }: TimelineProps) {
       ))}
       <p>
         {[0, 0.25, 0.5, 0.75, 1].map((fraction) => (
-          <span key={fraction}>{formatWallTime(toTime(fraction), zone).slice(5, 16)}</span>
+          <span key={fraction}>{formatWallTime(toTime(fraction), zone).slice(...tickPart)}</span>
         ))}
       </p>
     </div>

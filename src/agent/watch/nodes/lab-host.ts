@@ -1,3 +1,4 @@
+import { BRIDGE_ROLE } from '../../../base/text/net/labels.ts'
 import type { LinuxTableDefinition } from '../../../collect/linux/core/linux-table.ts'
 import type { Cable } from './cabling.ts'
 import type { LabNodeRef } from './lab-node.ts'
@@ -36,7 +37,7 @@ export class LabHost {
     }
     const files = isBridge ? undefined : new NodeFiles(system, `/proc/${subject.pid}/root`)
     this.hostname = hostname
-    this.labels = isBridge ? undefined : subject.labels
+    this.labels = isBridge ? { role: BRIDGE_ROLE } : subject.labels
     this.access = new OutsideAccess(system, namespace, files)
     this.tables = createNodeTables({ isBridge, namespace, access: this.access, listCables, createFilter })
   }

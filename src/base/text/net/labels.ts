@@ -29,3 +29,6 @@ export function parseLabel(text: string): [key: string, value: string] | undefin
   const key = typedKey.toLowerCase()
   return isValidLabel(key, value) ? [key, value] : undefined
 }
+
+/** The label `role` of a bridge that joins the nodes of a lab. */
+export const BRIDGE_ROLE = 'bridge'
