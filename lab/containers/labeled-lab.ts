@@ -39,7 +39,7 @@ export class LabeledLab {
   readonly name: string
   private readonly engine: ContainerEngine
   private readonly directory: string
-  private readonly declared: Record<string, { longname: string; kind: string }> = {}
+  private declared: Record<string, { longname: string; kind: string }> = {}
   private readonly pids = new Map<string, string>()
 
   constructor(engine: ContainerEngine, name: string, parent: string) {
@@ -73,12 +73,20 @@ export class LabeledLab {
     )
     this.pids.set(name, await this.inspect(name, '.State.Pid'))
     this.declared[name] = { longname: container, kind }
-    const data = { name: this.name, type: 'clab', nodes: this.declared }
-    writeFileSync(join(this.directory, 'topology-data.json'), JSON.stringify(data))
+    this.writeTopologyFile()
   }
 
+  /** Removes a node's container, and then the node from the lab's file. */
   async removeNode(name: string): Promise<void> {
     await this.docker('rm', '--force', this.toContainer(name))
+    delete this.declared[name]
+    this.writeTopologyFile()
+  }
+
+  /** Removes all containers at once, as `containerlab destroy` does. */
+  async destroy(): Promise<void> {
+    await this.docker('rm', '--force', ...Object.values(this.declared).map(({ longname }) => longname))
+    this.declared = {}
   }
 
   /** Joins two ports, each given as `node:interface`, with a veth pair. */
@@ -110,6 +118,11 @@ export class LabeledLab {
     const { out, err, status } = await this.engine.docker(...args)
     if (status !== 0) throw new Error(`docker ${args[0]} failed: ${err}`)
     return out
+  }
+
+  private writeTopologyFile(): void {
+    const data = { name: this.name, type: 'clab', nodes: this.declared }
+    writeFileSync(join(this.directory, 'topology-data.json'), JSON.stringify(data))
   }
 
   private toContainer(node: string): string {

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitForCondition } from '../base/platform/daemon/background-loop.ts'
 import { Daemon, type DaemonDeps } from '../base/platform/daemon/daemon.ts'
+import { FileWatcher } from '../base/platform/daemon/file-watcher.ts'
 import { ShutdownHooks } from '../base/platform/daemon/shutdown-hooks.ts'
 import { BUNDLE_DIR, createSupervisor } from '../base/platform/daemon/supervisor.ts'
 import { createLog } from '../base/platform/log.ts'
@@ -15,7 +16,6 @@ import { QueryDaemon } from './netqd.ts'
 
 /** The period of cts-backup.timer. */
 const BACKUP_INTERVAL_MS = 5 * 60_000
-const POLL_INTERVAL_MS = 50
 
 interface LabServerDeps extends DaemonDeps {
   /** Alerts are evaluated only then, because a network whose nodes are still reporting looks broken. */
@@ -27,14 +27,16 @@ export class LabServerDaemon extends Daemon<LabServerDeps> {
   private readonly daemons: Pick<Daemon, 'stop'>[] = []
 
   async start(): Promise<void> {
-    const { paths } = this.deps
+    const { paths, log } = this.deps
     const restart = () => process.kill(process.pid, 'SIGTERM')
     await this.add(
       'cts-auth',
       (deps) => new ClusterDaemon({ ...deps, configuredAddress: undefined, restart }),
     )
     // The others would wait a second after each failure to connect.
-    while (!existsSync(paths.redisSocket)) await sleep(POLL_INTERVAL_MS)
+    await waitForCondition('start of Redis', log, () => existsSync(paths.redisSocket), {
+      triggers: [new FileWatcher(paths.redisSocket)],
+    })
     await this.add('netq-history', (deps) => new HistoryDaemon(deps))
     await this.add('netqd', (deps) => new QueryDaemon(deps))
     await this.add('netq-poller', (deps) => new PollerDaemon(deps))

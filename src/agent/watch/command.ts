@@ -1,10 +1,11 @@
 import { once } from 'node:events'
+import { closeSync } from 'node:fs'
 import { delimiter } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { succeeds } from '../../base/attempt.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { quoteForShell } from '../../base/platform/install-location.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
-import { isProcessAlive } from '../../base/platform/process-identity.ts'
+import { isProcessAlive, type ProcessIdentity } from '../../base/platform/process-identity.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { type CommandIo, createProcessIo, printResult, printThrownError } from '../../cli/core/io.ts'
 import { resolveLabPaths } from '../definitions/lab-paths.ts'
@@ -13,6 +14,7 @@ import { LabScanner, listRunningLabs } from './discovery/containerlab.ts'
 import { DockerClient } from './discovery/docker.ts'
 import { hasKeptHistory, sweepWatchedLabs, type WatchedLab } from './lab-directory.ts'
 import { LabSession } from './lab-session.ts'
+import { loadSystemCalls } from './nodes/system-calls.ts'
 import { parseWatchOptions, type WatchOptions } from './options.ts'
 import { ensurePrograms, type PackageInstaller } from './required-programs.ts'
 import { issueOneTimeLogin } from './server/one-time-login.ts'
@@ -21,7 +23,6 @@ import { formatConsoleAccess, formatHelp, formatLabList, formatRootCommand, LAUN
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 /** Longer than a watcher's own deadline. */
 const STOP_TIMEOUT_MS = 40_000
-const POLL_INTERVAL_MS = 50
 
 /** Runs `netq watch lab` with the words after it, prints any error, and resolves to the exit status. */
 export async function runWatchLab(words: readonly string[], install: PackageInstaller): Promise<number> {
@@ -83,16 +84,26 @@ function selectWatchedLab(watched: readonly WatchedLab[], { name }: WatchOptions
 /** Succeeds if there is nothing to stop, because `netlab down` gives up after a failure. */
 async function stopWatching(lab: WatchedLab | undefined, io: CommandIo): Promise<number> {
   if (!lab) return printResult(io, 'No such lab is being watched.\n')
-  const { name, watcher } = lab
-  const deadline = performance.now() + STOP_TIMEOUT_MS
-  // Ctrl-Z may have suspended it.
-  for (const signal of ['SIGTERM', 'SIGCONT']) if (isProcessAlive(watcher)) process.kill(watcher.pid, signal)
-  while (isProcessAlive(watcher)) {
-    if (performance.now() > deadline) process.kill(watcher.pid, 'SIGKILL')
-    await sleep(POLL_INTERVAL_MS)
-  }
+  await endProcess(lab.watcher)
   sweepWatchedLabs(process.env)
-  return printResult(io, formatFarewell(name))
+  return printResult(io, formatFarewell(lab.name))
+}
+
+async function endProcess(target: ProcessIdentity): Promise<void> {
+  const system = await loadSystemCalls()
+  if (!isProcessAlive(target)) return
+  const { promise: ended, resolve } = Promise.withResolvers<void>()
+  const exitWatch = system.watchExit(target.pid, resolve)
+  // It may end at any moment.
+  const send = (signal: NodeJS.Signals) => succeeds(() => process.kill(target.pid, signal))
+  const timer = setTimeout(send, STOP_TIMEOUT_MS, 'SIGKILL')
+  send('SIGTERM')
+  // Ctrl-Z may have suspended it.
+  send('SIGCONT')
+  await ended
+  clearTimeout(timer)
+  exitWatch.poller.close()
+  closeSync(exitWatch.fd)
 }
 
 function printLogin(lab: WatchedLab | undefined, io: CommandIo): Promise<number> {

@@ -2,12 +2,14 @@ import { once } from 'node:events'
 import { appendFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { succeeds } from '../../base/attempt.ts'
 import { requireServiceSecrets } from '../../base/config/secrets.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
+import { waitForCondition } from '../../base/platform/daemon/background-loop.ts'
 import { startLoop } from '../../base/platform/daemon/daemon.ts'
+import { FileWatcher } from '../../base/platform/daemon/file-watcher.ts'
 import { ShutdownHooks } from '../../base/platform/daemon/shutdown-hooks.ts'
+import { ChangeSignal, type Trigger } from '../../base/platform/daemon/trigger.ts'
 import { readFileIfExists } from '../../base/platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../../base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../base/platform/paths.ts'
@@ -15,26 +17,30 @@ import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { CONSOLE_PORT } from '../../console/definitions/console-api.ts'
 import { ALERT_KEY_PREFIX } from '../../detect/definitions/alerts/alert.ts'
-import { CONVERGENCE_MS, STEP_MS } from '../../detect/definitions/alerts/timing.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { createReaderConnection } from '../../store/client/local-connection.ts'
+import { StoreWatcher } from '../../store/client/store-watcher.ts'
 import { formatClusterField, parseStoredAlerts, scanObserved } from '../../store/read/alerts.ts'
 import { type LabPaths, resolveLabPaths } from '../definitions/lab-paths.ts'
 import { AlertReporter } from './alert-reporter.ts'
+import { DeploymentFollower } from './deployment-follower.ts'
 import { DeviceEnroller } from './device-enroller.ts'
 import type { LabInventory, LabScanner } from './discovery/containerlab.ts'
 import { LabDirectory } from './lab-directory.ts'
 import { LabWatcher } from './nodes/lab-watcher.ts'
 import { issueOneTimeLogin } from './server/one-time-login.ts'
 import { enterPrivateNetwork, type PrivateNetwork } from './server/private-network.ts'
-import { createServerCommandRunner, type ServerCommandRunner } from './server/server-commands.ts'
+import {
+  createServerCommandRunner,
+  listAgentStatuses,
+  type ServerCommandRunner,
+} from './server/server-commands.ts'
 import { ServerProcess } from './server/server-process.ts'
 import { TcpRelay } from './server/tcp-relay.ts'
 import { formatCommandHints, formatConsoleAccess, formatRootCommand, listInventoryNotes } from './texts.ts'
 
 const LOOPBACK = '127.0.0.1'
-const POLL_INTERVAL_MS = 250
-const DEVICE_INTERVAL_MS = 2000
+const MIN_QUERY_PAUSE_MS = 250
 /** Only ends a hang. */
 const SERVER_START_TIMEOUT_MS = 120_000
 const FIRST_REPORTS_TIMEOUT_MS = 60_000
@@ -60,6 +66,8 @@ export class LabSession {
   private readonly run: ServerCommandRunner
   private readonly shutdownHooks = new ShutdownHooks()
   private readonly failure = new AbortController()
+  private readonly store: StoreWatcher
+  private readonly scanned = new ChangeSignal()
   private watcher: LabWatcher | undefined
   private inventory: LabInventory | undefined
   private notes: readonly string[] = []
@@ -72,6 +80,9 @@ export class LabSession {
     this.paths = resolvePaths(root)
     this.log = createFileLog(log)
     this.run = createServerCommandRunner(root)
+    const { paths } = this
+    this.store = new StoreWatcher({ paths, secrets: () => requireServiceSecrets(paths) }, this.log)
+    this.shutdownHooks.add('store watch', () => this.store.close())
   }
 
   /** Aborts, with the error as its reason, if the server fails. */
@@ -122,7 +133,7 @@ export class LabSession {
     ]
     print(`\n${sections.filter(Boolean).join('\n')}\n`)
     this.isReady = true
-    this.startLoops(network)
+    this.startLoops(network, watcher)
   }
 
   /** Never rejects. */
@@ -150,56 +161,69 @@ export class LabSession {
     const server = new ServerProcess(this.paths.root, this.files.serverLog, notice)
     this.shutdownHooks.add('server', () => server.stop())
     void server.ended.then(() => this.fail('the server has ended'))
-    const deadline = performance.now() + SERVER_START_TIMEOUT_MS
-    while (!(await this.listFreshAgents())) {
-      if (performance.now() > deadline) this.fail('the server does not answer')
-      await sleep(POLL_INTERVAL_MS)
-      signal.throwIfAborted()
-    }
+    const answers = () => listAgentStatuses(this.run).then(Boolean, () => false)
+    if (!(await this.waitForServer('start of the server', answers, SERVER_START_TIMEOUT_MS, signal)))
+      this.fail('the server does not answer')
+    signal.throwIfAborted()
     return server
   }
 
   /** Resolves to the nodes that have not reported in time. */
-  private async waitForReports(watcher: LabWatcher, signal: AbortSignal): Promise<string[]> {
-    const deadline = performance.now() + FIRST_REPORTS_TIMEOUT_MS
-    for (;;) {
-      const fresh = (await this.listFreshAgents()) ?? []
-      const silent = watcher.hostnames.filter((name) => !fresh.includes(name))
-      if (silent.length === 0 || performance.now() > deadline) return silent
-      await sleep(POLL_INTERVAL_MS)
-      signal.throwIfAborted()
+  private async waitForReports(watcher: LabWatcher, signal: AbortSignal): Promise<readonly string[]> {
+    let silent = watcher.hostnames
+    const haveReported = async () => {
+      const statuses = await listAgentStatuses(this.run)
+      silent = watcher.hostnames.filter((name) => statuses.get(name) !== 'Fresh')
+      return silent.length === 0
     }
+    await this.waitForServer('first reports', haveReported, FIRST_REPORTS_TIMEOUT_MS, signal)
+    return silent
   }
 
-  /** Resolves to undefined if the server does not answer. */
-  private async listFreshAgents(): Promise<string[] | undefined> {
-    const text = await this.run('show', 'agents', 'json').catch(() => undefined)
-    if (text === undefined) return undefined
-    const { agents } = JSON.parse(text) as { agents: { hostname: string; status: string }[] }
-    return agents.filter(({ status }) => status === 'Fresh').map(({ hostname }) => hostname)
+  /** Resolves to false after the timeout, and rejects if the signal aborts. */
+  private async waitForServer(
+    name: string,
+    holds: () => Promise<boolean>,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const hasHeld = await waitForCondition(name, this.log, holds, {
+      triggers: [
+        new FileWatcher(this.paths.netqdSocket),
+        this.store.watch((keys) => [keys.cluster, keys.log]),
+      ],
+      minPauseMs: MIN_QUERY_PAUSE_MS,
+      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+    })
+    signal.throwIfAborted()
+    return hasHeld
   }
 
-  private startLoops(network: PrivateNetwork): void {
+  private startLoops(network: PrivateNetwork, watcher: LabWatcher): void {
     const { paths, log, shutdownHooks, run } = this
     const secrets = () => requireServiceSecrets(paths)
     const store = createReaderConnection({ paths, secrets, commandMs: 5000 })
     shutdownHooks.add('Redis connection', () => store.close())
     const alerts = new AlertReporter()
-    startLoop({ log, shutdownHooks }, 'alerts', async () => {
+    const report = (line: string) => this.report(line)
+    const follow = (name: string, trigger: Trigger, step: (signal: AbortSignal) => Promise<void>) =>
+      startLoop({ log, shutdownHooks }, name, (signal) => step(signal).then(() => Infinity), {
+        triggers: [trigger],
+        minPauseMs: MIN_QUERY_PAUSE_MS,
+      })
+    const observed = this.store.watch((keys) => [keys.observed])
+    follow('alerts', observed, async () => {
       const rows = await store.read((handle) =>
         scanObserved(handle, formatClusterField(`${ALERT_KEY_PREFIX}*`)),
       )
-      for (const line of alerts.update(parseStoredAlerts(rows), Date.now())) this.report(line)
-      return STEP_MS
+      for (const line of alerts.update(parseStoredAlerts(rows), Date.now())) report(line)
     })
-    // A lab that was deployed a moment ago is still converging.
-    const relearn = setTimeout(() => run('learn', 'baseline').catch(() => {}), CONVERGENCE_MS)
-    shutdownHooks.add('baseline', () => clearTimeout(relearn))
-    const devices = new DeviceEnroller({ network, run, report: (line) => this.report(line) })
-    startLoop({ log, shutdownHooks }, 'devices', async (signal) => {
-      await devices.update(this.inventory?.pollable ?? [], signal)
-      return DEVICE_INTERVAL_MS
-    })
+    const deployment = new DeploymentFollower({ run, report })
+    follow('deployment', this.scanned, () =>
+      deployment.update(this.inventory!, watcher.hostnames, performance.now()),
+    )
+    const devices = new DeviceEnroller({ network, run, report })
+    follow('devices', this.scanned, (signal) => devices.update(this.inventory!.pollable, signal))
     // Before the loop is stopped, so that it does not wait for a device.
     shutdownHooks.add('connections to devices', () => devices.close())
   }
@@ -209,6 +233,7 @@ export class LabSession {
     const { scanner, name, env } = this.options
     try {
       this.inventory = await scanner.scan()
+      this.scanned.notify()
       this.setNotes([
         ...listInventoryNotes(this.inventory, `${formatRootCommand(env)} --lab ${name}`),
         ...[...(this.watcher?.problems ?? [])].map(([node, problem]) => `${node} cannot be read: ${problem}`),

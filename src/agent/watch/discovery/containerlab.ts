@@ -62,6 +62,10 @@ export interface LabInventory {
   readonly nodes: readonly LabNodeRef[]
   readonly pollable: readonly PollableNode[]
   readonly gaps: readonly LabGap[]
+  /** Of all the lab's containers, also those that are stopped. */
+  readonly containerIds: readonly string[]
+  /** The hostnames that have a container or are in the lab's file. Undefined while that is unusable. */
+  readonly members: readonly string[] | undefined
   /** Why the lab's file is unusable. Only nodes without labels are missed then. */
   readonly fileProblem: string | undefined
 }
@@ -85,7 +89,7 @@ const isNode = ({ Labels }: ContainerSummary) =>
   Boolean(Labels?.[LABELS.lab] && Labels[LABELS.node] && !Labels[LABELS.tool])
 
 export async function listRunningLabs(docker: DockerClient): Promise<RunningLab[]> {
-  const containers = (await docker.listContainers(LABELS.lab)).filter(isNode)
+  const containers = (await docker.listContainers(LABELS.lab, 'running')).filter(isNode)
   return [...Map.groupBy(containers, ({ Labels }) => Labels![LABELS.lab]!)]
     .map(([name, nodes]) => ({ name, nodeCount: nodes.length }))
     .sort((a, b) => a.name.localeCompare(b.name))
@@ -105,7 +109,7 @@ export class LabScanner {
 
   /** Rejects if Docker fails, or if its processes are not those of this machine. */
   async scan(): Promise<LabInventory> {
-    const containers = (await this.docker.listContainers(`${LABELS.lab}=${this.lab}`)).filter(isNode)
+    const containers = (await this.docker.listContainers(`${LABELS.lab}=${this.lab}`, 'all')).filter(isNode)
     const { nodes: declared, problem: fileProblem } = this.readFile(containers)
     const foreignProcesses = findForeignProcesses()
     const running = new Map<string, RunningContainer>()
@@ -150,14 +154,18 @@ export class LabScanner {
       if (!isRunning && !HOST_KINDS.includes(kind)) addGap(name, `kind ${kind}, no running container`)
     }
     this.running = running
-    return { nodes, pollable, gaps, fileProblem }
+    const names = [...candidates.map(({ name }) => name), ...Object.keys(declared)]
+    const members = fileProblem === undefined ? names.map(normalizeHostname) : undefined
+    return { nodes, pollable, gaps, containerIds: containers.map(({ Id }) => Id), members, fileProblem }
   }
 
-  /** containerlab writes the file after it has started the containers, so a failure is not remembered. */
+  /** containerlab writes the file after it has changed the containers, so it is read until they agree. */
   private readFile(containers: readonly ContainerSummary[]): { nodes: DeclaredNodes; problem?: string } {
     if (containers.length === 0) return { nodes: {} }
     const ids = containers.map(({ Id }) => Id).join()
-    if (this.file?.containers === ids && this.file.problem === undefined) return this.file
+    const labeled = new Set(containers.map(({ Labels }) => Labels![LABELS.node]))
+    const lacksContainer = Object.entries(this.file?.nodes ?? {}).some(([name]) => !labeled.has(name))
+    if (this.file?.containers === ids && this.file.problem === undefined && !lacksContainer) return this.file
     try {
       this.file = {
         containers: ids,

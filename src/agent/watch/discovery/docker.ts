@@ -47,10 +47,13 @@ export class DockerClient {
     this.socket = host ? host.slice(UNIX_SCHEME.length) : DEFAULT_SOCKET
   }
 
-  /** Lists the running containers that have this label. */
-  async listContainers(label: string): Promise<ContainerSummary[]> {
+  /** Lists the containers that have this label. */
+  async listContainers(label: string, which: 'running' | 'all'): Promise<ContainerSummary[]> {
     const filters = encodeURIComponent(JSON.stringify({ label: [label] }))
-    const containers = await this.fetch(`/containers/json?filters=${filters}`, listSchema)
+    const containers = await this.fetch(
+      `/containers/json?all=${which === 'all'}&filters=${filters}`,
+      listSchema,
+    )
     if (!containers) throw new Error(`${this.socket} is not the socket of a Docker engine`)
     return containers
   }

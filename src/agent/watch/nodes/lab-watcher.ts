@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { BackgroundLoop } from '../../../base/platform/daemon/background-loop.ts'
 import { describeError } from '../../../base/platform/log.ts'
 import { ThrottledLog } from '../../throttled-log.ts'
 import { HostAgent, type HostAgentOptions } from './host-agent.ts'
@@ -12,7 +13,7 @@ const REFRESH_INTERVAL_MS = 2000
 const START_INTERVAL_MS = 100
 
 export interface LabWatcherOptions extends HostAgentOptions {
-  /** Is called every two seconds, and by `refresh`. */
+  /** Is called every two seconds. */
   readonly listNodes: LabNodeLister
   /** A process in the network namespace that has the lab's bridges. Default: this process. */
   readonly bridgePid?: number | undefined
@@ -27,8 +28,7 @@ export class LabWatcher {
   private readonly stopping = new Map<string, Promise<void>>()
   private lab: OpenLab | undefined
   private refs: readonly LabNodeRef[] = []
-  private refreshing: Promise<void> = Promise.resolve()
-  private timer: NodeJS.Timeout | undefined
+  private loop: BackgroundLoop | undefined
   private isStopped = false
 
   constructor(options: LabWatcherOptions) {
@@ -55,22 +55,16 @@ export class LabWatcher {
     const system = await loadSystemCalls()
     if (this.isStopped) return
     this.lab = new OpenLab({ system, log, bridgePid, onClosing: ({ hostname }) => this.stopAgent(hostname) })
-    await this.refresh()
-  }
-
-  /** Lists the nodes now, for a caller that knows of a change. Never rejects. */
-  refresh(): Promise<void> {
-    this.refreshing = this.refreshing.then(async () => {
-      clearTimeout(this.timer)
-      await this.followLab().catch((error) => this.log.warn(`cannot follow the lab: ${describeError(error)}`))
-      if (this.lab) this.timer = setTimeout(() => void this.refresh(), REFRESH_INTERVAL_MS)
-    })
-    return this.refreshing
+    const { promise: hasStarted, resolve } = Promise.withResolvers<void>()
+    const step = () => this.followLab().then(() => REFRESH_INTERVAL_MS)
+    this.loop = new BackgroundLoop('nodes', log, step, { afterStep: resolve })
+    await hasStarted
   }
 
   async stop(): Promise<void> {
     this.isStopped = true
-    clearTimeout(this.timer)
+    // Its step may wait for Docker, and does nothing more once the lab is closed.
+    void this.loop?.stop()
     this.lab?.close()
     this.lab = undefined
     await Promise.all(this.stopping.values())

@@ -18,3 +18,11 @@ export function createServerCommandRunner(root: string): ServerCommandRunner {
     return output
   }
 }
+
+/** Resolves to the status of each host that the server knows, such as `Fresh`, by hostname. */
+export async function listAgentStatuses(run: ServerCommandRunner): Promise<Map<string, string>> {
+  const { agents } = JSON.parse(await run('show', 'agents', 'json')) as {
+    agents: { hostname: string; status: string }[]
+  }
+  return new Map(agents.map(({ hostname, status }) => [hostname, status]))
+}

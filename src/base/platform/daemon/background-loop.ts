@@ -96,6 +96,26 @@ export class BackgroundLoop {
   }
 }
 
+/**
+ * Evaluates a condition now and whenever a trigger fires, until it holds. Resolves to false if the signal
+ * aborts first.
+ */
+export async function waitForCondition(
+  name: string,
+  log: Logger,
+  holds: () => boolean | Promise<boolean>,
+  { signal, ...options }: LoopOptions & { readonly signal?: AbortSignal },
+): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<boolean>()
+  using _ = signal && addAbortListener(signal, () => resolve(false))
+  const step = async () => {
+    if (await holds()) resolve(true)
+    return Infinity
+  }
+  const loop = new BackgroundLoop(name, log, step, options)
+  return await promise.finally(() => loop.stop())
+}
+
 /** Waits for work that cannot be canceled. Resolves to undefined as soon as the signal aborts. */
 export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>()
