@@ -40,6 +40,7 @@ import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
 import { topology } from './topology.ts'
 import { traceHistory } from './trace-history.ts'
+import { watchLab } from './watch-lab.ts'
 
 const benches: Record<string, Bench> = {
   failover,
@@ -82,6 +83,7 @@ const benches: Record<string, Bench> = {
   prometheus,
   snmp,
   'side-by-side': sideBySide,
+  'watch-lab': watchLab,
 }
 
 const usage = `Usage: npm run bench -- <benchmark> [part...] [trials] [--minutes N] [--agents N]

@@ -173,6 +173,17 @@ function defineTests(): void {
     await waitForQuery('show topology', /^h3 +eth1 +lan1 +port1 +up/m)
   })
 
+  it("does not keep a removed node's link up, and notices that the node has left", async () => {
+    const findHolders = `for pid in $(pgrep -x redis-server); do grep nsfs /proc/$pid/mounts; done
+      for view in $(find /proc/${readWatcherPid()}/fd -lname 'mnt:*'); do
+        nsenter --mount=$view sh -c '[ -e /etc/passwd ] || grep nsfs /proc/self/mounts'
+      done; true`
+    expect(await lab.runOnHost('sh', '-c', findHolders)).toBe('')
+    await lab.removeNode('h3')
+    await terminal.waitFor(/h3 has left the lab/)
+    await until('its veth pair is gone', async () => !(await lab.runOnHost('ip', 'link')).includes('port1'))
+  })
+
   it('polls a node once there is a credential for its driver', async () => {
     const namespace = `${basename(network.namespacePath(HOST_ADDRESS))}-eos`
     // `ip netns exec` then enters the container's network.

@@ -60,9 +60,9 @@ export class DeploymentFollower {
     const { run, report } = this.deps
     this.convergesAt = Number.POSITIVE_INFINITY
     if (this.isSilenced) return
-    await run('silence', ALL_NODES, 'for', '30d', 'comment', 'the lab was destroyed')
+    await run('silence', ALL_NODES, 'for', '30d', 'comment', 'the lab was stopped or destroyed')
     this.isSilenced = true
-    report('The lab was destroyed. Alerts are silenced until it is deployed again.')
+    report('The lab was stopped or destroyed. Alerts are silenced until it runs again.')
   }
 
   private async expectWhatWorks(): Promise<void> {
@@ -74,7 +74,7 @@ export class DeploymentFollower {
     // The user may have ended it.
     await run('unsilence', ALL_NODES).catch(() => {})
     this.isSilenced = false
-    report('The lab is deployed again. Alerts are no longer silenced.')
+    report('The lab runs again. Alerts are no longer silenced.')
   }
 
   private async removeFormerMembers(hosts: Set<string>, members: ReadonlySet<string>, now: number) {
@@ -102,7 +102,7 @@ export class DeploymentFollower {
     }
   }
 
-  /** A node takes its veth pairs with it, and so its neighbors' subnets. Decommissioning accepts no prefix. */
+  /** A node takes its veth pairs with it, and so their subnets. Decommissioning accepts no prefix. */
   private async acceptLostSubnets(now: number): Promise<void> {
     const { run } = this.deps
     const { alerts } = JSON.parse(await run('show', 'alerts', 'json')) as { alerts: ShownAlert[] }

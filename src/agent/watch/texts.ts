@@ -48,13 +48,14 @@ Remote:   ssh -L ${port}:127.0.0.1:${port} ${env.SUDO_USER ?? 'root'}@${host}
 
 /** Returns one line for each thing that netq does not see, or that the user can do about it. */
 export function listInventoryNotes(
-  { nodes, gaps, pollable, fileProblem }: LabInventory,
+  { containerIds, gaps, pollable, fileProblem }: LabInventory,
   queryCommand: string,
 ): string[] {
   const drivers = Map.groupBy(pollable, ({ driver }) => driver)
   return [
-    ...(nodes.length === 0 ? ['No node of the lab is running.'] : []),
-    ...gaps.map(({ name, reason }) => `${name} is a gap (${reason}).`),
+    ...(containerIds.length === 0
+      ? ['No node of the lab is running.']
+      : gaps.map(({ name, reason }) => `${name} is a gap (${reason}).`)),
     ...[...drivers].map(
       ([driver, { length }]) =>
         `To poll ${pluralize(length, `${driver} node`)}: ${queryCommand} add credential ${driver} password user admin`,

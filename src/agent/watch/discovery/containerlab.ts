@@ -62,7 +62,7 @@ export interface LabInventory {
   readonly nodes: readonly LabNodeRef[]
   readonly pollable: readonly PollableNode[]
   readonly gaps: readonly LabGap[]
-  /** Of all the lab's containers, also those that are stopped. */
+  /** Of the containers that run. */
   readonly containerIds: readonly string[]
   /** The hostnames that have a container or are in the lab's file. Undefined while that is unusable. */
   readonly members: readonly string[] | undefined
@@ -100,6 +100,7 @@ export class LabScanner {
   private readonly docker: DockerClient
   private readonly lab: string
   private running = new Map<string, RunningContainer>()
+  private hasFoundProcess = false
   private file: { containers: string; nodes: DeclaredNodes; problem?: string } | undefined
 
   constructor(docker: DockerClient, lab: string) {
@@ -126,6 +127,7 @@ export class LabScanner {
       const found = await this.findRunning(container)
       if (!found) continue
       running.set(container, found)
+      this.hasFoundProcess = true
       const name = normalizeHostname(label)
       const { details, process } = found
       const obstacle = nodes.some((node) => node.name === name)
@@ -156,7 +158,7 @@ export class LabScanner {
     this.running = running
     const names = [...candidates.map(({ name }) => name), ...Object.keys(declared)]
     const members = fileProblem === undefined ? names.map(normalizeHostname) : undefined
-    return { nodes, pollable, gaps, containerIds: containers.map(({ Id }) => Id), members, fileProblem }
+    return { nodes, pollable, gaps, containerIds: [...running.keys()], members, fileProblem }
   }
 
   /** containerlab writes the file after it has changed the containers, so it is read until they agree. */
@@ -186,7 +188,8 @@ export class LabScanner {
     const process = readLiveProcess(pid)
     // With an engine in a virtual machine, the pid is that of an unrelated process here, or of none.
     if (process && readProcessFile(pid, 'cgroup').includes(details.Id)) return { details, process }
-    const hasEnded = (await this.docker.inspect(container))?.State.Pid !== pid
+    // A busy engine still names the pid of a container that has just ended.
+    const hasEnded = this.hasFoundProcess || (await this.docker.inspect(container))?.State.Pid !== pid
     if (hasEnded) return undefined
     throw new Error(
       "Docker's containers are not processes of this machine. Run netq where the engine runs: in its virtual machine, and outside a container",

@@ -1,4 +1,5 @@
-import { closeSync, existsSync, fstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { succeeds } from '../../../base/attempt.ts'
 import { runInNamespaces } from './namespace-entry.ts'
 import { CLONE_NEWNS, O_PATH, type SystemCalls } from './system-calls.ts'
 
@@ -49,10 +50,17 @@ export class NodeView {
   }
 }
 
+/** Unless /run is a shared mount, these copies would keep the links of a removed container up. */
+function releaseNamespaceMounts(system: SystemCalls): void {
+  const mounts = readFileSync('/proc/thread-self/mounts', 'utf8')
+  for (const [, path] of mounts.matchAll(/^\S+ (\S+) nsfs /gm)) succeeds(() => system.unmount(path!))
+}
+
 function createMounts(system: SystemCalls): { mount: number; etc: number } {
   system.unshare(CLONE_NEWNS)
   // The mounts below must not propagate to this machine.
   system.mount('none', '/', '', MS_REC | MS_SLAVE)
+  releaseNamespaceMounts(system)
   // The kernel refuses to mount a sysfs directly on itself, as it would for a bridge of this machine.
   system.mount('tmpfs', '/sys', 'tmpfs', 0, 'size=4k')
   system.mount('sysfs', '/sys', 'sysfs', MS_RDONLY)

@@ -8,6 +8,7 @@ export const CLONE_NEWNS = 0x20000
 export const CLONE_NEWNET = 0x40000000
 export const O_PATH = 0o10000000
 const O_CLOEXEC = 0o2000000
+const MNT_DETACH = 2
 const SYS_PIDFD_OPEN = 434
 const SYS_OPENAT2 = 437
 const RESOLVE_NO_MAGICLINKS = 0x02
@@ -44,6 +45,7 @@ async function bindSystemCalls() {
   const mount = libc.func(
     'int mount(const char *source, const char *target, const char *type, unsigned long flags, const char *data)',
   )
+  const umount2 = libc.func('int umount2(const char *target, int flags)')
   const pidfdOpen = libc.func('long syscall(long number, long pid, long flags)')
   const openat2 = libc.func('long syscall(long number, long root, const char *path, void *how, size_t size)')
 
@@ -54,6 +56,7 @@ async function bindSystemCalls() {
     chroot: (path: string) => check('chroot', chroot(path)),
     mount: (source: string, target: string, type: string, flags: number, options = '') =>
       check(`mounting ${target}`, mount(source, target, type, flags, options)),
+    unmount: (target: string) => check(`unmounting ${target}`, umount2(target, MNT_DETACH)),
     openNetlink: (protocol: number) => check('socket', open(AF_NETLINK, SOCK_RAW, protocol)),
 
     /** Locates a file as if `rootFd` were the root directory. O_PATH opens no device and no FIFO. */

@@ -14,6 +14,8 @@ const STOP_TIMEOUT_MS = 15_000
 const WRAPPER = [
   ...['setpriv', '--pdeathsig=KILL'],
   ...['unshare', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation=slave'],
+  // Its copies of Docker's mounts would keep the links of a removed container up.
+  ...['sh', '-c', 'umount --all --lazy --no-mtab --types nsfs; exec "$@"', 'sh'],
 ]
 
 /** The process of the throwaway server. Start it from within the private network. */
