@@ -174,9 +174,9 @@ function defineTests(): void {
   })
 
   it("does not keep a removed node's link up, and notices that the node has left", async () => {
-    const findHolders = `for pid in $(pgrep -x redis-server); do grep nsfs /proc/$pid/mounts; done
+    const findHolders = `for pid in $(pgrep -x redis-server); do grep docker/netns /proc/$pid/mounts; done
       for view in $(find /proc/${readWatcherPid()}/fd -lname 'mnt:*'); do
-        nsenter --mount=$view sh -c '[ -e /etc/passwd ] || grep nsfs /proc/self/mounts'
+        nsenter --mount=$view sh -c '[ -e /etc/passwd ] || grep docker/netns /proc/self/mounts'
       done; true`
     expect(await lab.runOnHost('sh', '-c', findHolders)).toBe('')
     await lab.removeNode('h3')
