@@ -53,7 +53,8 @@ export class NodeView {
 /** Unless /run is a shared mount, these copies would keep the links of a removed container up. */
 function releaseNamespaceMounts(system: SystemCalls): void {
   const mounts = readFileSync('/proc/thread-self/mounts', 'utf8')
-  for (const [, path] of mounts.matchAll(/^\S+ (\S+) nsfs /gm)) succeeds(() => system.unmount(path!))
+  for (const [, path, type] of mounts.split('\n').map((line) => line.split(' ')))
+    if (type === 'nsfs') succeeds(() => system.unmount(path!))
 }
 
 function createMounts(system: SystemCalls): { mount: number; etc: number } {
