@@ -54,8 +54,8 @@ export const findSpokeVnis = memoizeByHost(
 )
 
 /**
- * True if the route targets separate two spokes on purpose. A mistyped route target does not qualify: it is on
- * one VTEP, and the others still import what they export.
+ * True if the route targets separate two spokes on purpose. A mistyped route target does not qualify: it is
+ * on one VTEP, and the others still import what they export.
  */
 export const areKeptApart = (a: VniMember, b: VniMember): boolean =>
   a.row.vni === b.row.vni && a.vtep !== b.vtep && !importsFrom(a, b) && !importsFrom(b, a)
