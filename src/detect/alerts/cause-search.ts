@@ -78,7 +78,7 @@ export class CauseSearch {
       if (state !== 'resolved' && isDue(last, ageMs))
         void this.searchAlert(
           { id, isPending: state === 'pending' },
-          [...conditions.values()].filter(isOpen),
+          [...conditions.values()],
           { ...last, ageMs },
           now,
         )
@@ -110,12 +110,13 @@ export class CauseSearch {
 
   private async searchAlert(
     { id, isPending }: { readonly id: string; readonly isPending: boolean },
-    open: readonly TrackedCondition[],
+    all: readonly TrackedCondition[],
     attempt: Attempt,
     now: number,
   ): Promise<void> {
+    const open = all.filter(isOpen)
     const members = open.filter(({ alertId }) => alertId === id)
-    const own = members.filter(({ isOriginal }) => isOriginal)
+    const own = selectOwnFaults(all.filter(({ alertId }) => alertId === id))
     // Effects would lead to other nodes. But no row shows a dead node itself.
     const isDead = own.some((one) => getKind(one) === 'node-down')
     const failures = (isDead ? members : own).filter(isExplainable)
@@ -161,6 +162,14 @@ function toSuspect(
 ): SuspectedChange | null {
   if (previous?.hostname === hostname && !isProven) return previous
   return isTentative ? null : { hostname, ...(isProven && { isProven }) }
+}
+
+/** A port that moves to another VRF is up again at once. The effects at its ends then stand for it. */
+function selectOwnFaults(members: readonly TrackedCondition[]): TrackedCondition[] {
+  const originals = members.filter(({ isOriginal }) => isOriginal)
+  if (originals.some(isOpen)) return originals.filter(isOpen)
+  const ends = listHosts(originals.filter(({ condition }) => condition.diagnosis?.isBounce))
+  return members.filter((member) => isOpen(member) && ends.has(member.condition.hostname))
 }
 
 const isExplainable = (member: TrackedCondition): boolean =>

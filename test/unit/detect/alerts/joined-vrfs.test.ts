@@ -64,23 +64,42 @@ describe('routes that leak between VRFs', () => {
   })
 })
 
-test('a route that a PE and a CE router lose together is one page about its origin', async () => {
+describe('a PE router with two CE routers', () => {
   function createNetwork() {
     const network = new FakeNetwork().node('pe')
     network.link('pe', 'blue', { type: 'vrf', vrf: 'blue' })
     for (const i of [1, 2]) {
       const ce = `ce${i}`
       network.node(ce, `10.0.0.${i}`).routed('pe', `swp${i}`, ce, 'swp1')
+      network.put('bgp', ce, { vrf: 'default', peerName: 'swp1', peerHostname: 'pe', state: 'established' })
       network.change('pe', `swp${i}`, { vrf: 'blue', master: 'blue' })
       network.route('pe', `10.0.0.${i}/32`, [`${linkLocal(ce, 'swp1')}: swp${i}`], { vrf: 'blue' })
       network.route(ce, `10.0.0.${3 - i}/32`, [`${linkLocal('pe', `swp${i}`)}: swp1`])
     }
     return network
   }
-  const changed = createNetwork().drop('route', ({ row }) => row.prefix === '10.0.0.1/32' && !row.origin)
-  expect(await observe(createNetwork(), changed)).toEqual({
-    pages: [expect.stringMatching(/^CRITICAL the route to 10\.0\.0\.1 /)],
-    victims: ['ce1'],
+
+  test('a route that a PE and a CE router lose together is one page about its origin', async () => {
+    const changed = createNetwork().drop('route', ({ row }) => row.prefix === '10.0.0.1/32' && !row.origin)
+    expect(await observe(createNetwork(), changed)).toEqual({
+      pages: [expect.stringMatching(/^CRITICAL the route to 10\.0\.0\.1 /)],
+      victims: ['ce1'],
+    })
+  })
+
+  test('is named as the cause if a port leaves the VRF, which bounces the link', async () => {
+    const { server, change } = await simulateCluster(createNetwork())
+    const moved = createNetwork().change('pe', 'swp1', { vrf: 'default', master: null })
+    for (const node of ['pe', 'ce1']) moved.put('carrier', node, { interface: 'swp1', missedLosses: 1 })
+    moved.drop(
+      'route',
+      ({ hostname, row }) => !row.origin && (hostname === 'ce1' || row.prefix === '10.0.0.1/32'),
+    )
+    moved.put('bgp', 'ce1', { vrf: 'default', peerName: 'swp1', peerHostname: 'pe', state: 'failed' })
+    await change(moved, 30)
+    expect((await server.ask('show', 'alerts')).alerts).toMatchObject([
+      { summary: expect.stringContaining('went down briefly'), cause: { hostname: 'pe' } },
+    ])
   })
 })
 
