@@ -276,6 +276,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ),
         ...listTrunk(facts).map((key) => [key, hostname] as const),
         ...toSuspects(['transport'], isRouted ? ends : []),
+        // A session across a VNI rests on the underlay, and on the sessions that carry EVPN.
+        ...toSuspects(['overlay', 'transport', 'sessions'], facts.vnis ? [hostname] : []),
       ]),
       // A port on a LAN has sessions to several peers, and two nodes can have several cables.
       twins:

@@ -1,3 +1,4 @@
+import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { INTERNET_ADDRESSES } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
@@ -63,6 +64,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
   const { code } = stop.reason
   const port = getFact(stop, 'interface')
   const vni = getFact(stop, 'vni')
+  const ip = getFact(stop, 'ip')
   const signature = [code, ...OBJECT_FACTS.map((name) => getFact(stop, name))].filter(Boolean).join(' ')
   const subject = `${signature} ${port}`.trimEnd()
   // The VNIs of a node share their source address.
@@ -70,7 +72,11 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
   const diagnosis: Diagnosis = {
     kind: code === 'interface-down' ? 'link-down' : 'drop',
     object: subject,
-    signatures: [isOfNode ? `${code} ${getFact(stop, 'hostname')}` : signature],
+    signatures: [
+      isOfNode ? `${code} ${getFact(stop, 'hostname')}` : signature,
+      // All hosts of a subnet lose their gateway together.
+      ...(code === 'next-hop-dead' && !isLinkLocal(ip) ? [`${code} ${ip}`] : []),
+    ],
     title: formatDropTitle(stop) ?? formatSentence(stop),
     ...(isFilterDrop(stop) && { isFilter: true }),
     ...(vni && { vnis: [vni] }),

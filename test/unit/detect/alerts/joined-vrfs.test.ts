@@ -2,10 +2,11 @@
 
 import { describe, expect, test } from 'vitest'
 import { toLinkLocal } from '../../../../src/base/text/net/ip.ts'
+import { neighborStateTable } from '../../../../src/tables/l3/neighbor.ts'
 import { simulateCluster } from '../../../support/notifier/simulated-cluster.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
-import { getMac, leafSpine, traceJson } from '../../query/trace/helpers.ts'
+import { getMac, leafSpine, overlay, traceJson } from '../../query/trace/helpers.ts'
 
 /** Returns the pages and the victims of a change to a network that has sent no page. */
 async function observe(network, changed) {
@@ -101,6 +102,50 @@ describe('a PE router with two CE routers', () => {
       { summary: expect.stringContaining('went down briefly'), cause: { hostname: 'pe' } },
     ])
   })
+})
+
+test('a gateway that two hosts lose is one page', async () => {
+  function createNetwork(gateway) {
+    const network = new FakeNetwork().node('r1')
+    network.link('r1', 'br0', { type: 'bridge' })
+    network.address('r1', 'br0', `${gateway}/24`).address('r1', 'lo', '10.0.0.1/32')
+    network.put('bgp', 'r1', { vrf: 'default', peerName: 'swp9', state: 'established' })
+    for (const i of [1, 2]) {
+      const pc = `pc${i}`
+      network.link('r1', `swp${i}`, { master: 'br0' })
+      network.node(pc).link(pc, 'eth1', { type: 'eth' })
+      network.cable('r1', `swp${i}`, pc, 'eth1').address(pc, 'eth1', `10.7.1.10${i}/24`)
+      network.route(pc, '10.0.0.0/8', ['10.7.1.1: eth1'], { protocol: 'static' })
+      if (gateway !== '10.7.1.1')
+        network.put(neighborStateTable.name, pc, {
+          ipAddress: '10.7.1.1',
+          interface: 'eth1',
+          state: 'failed',
+        })
+    }
+    return network
+  }
+  const { pages } = await observe(createNetwork('10.7.1.1'), createNetwork('10.7.1.9'))
+  expect(pages).toEqual([expect.stringMatching(/^CRITICAL the next hop 10\.7\.1\.1 /)])
+})
+
+test('OSPF across a VNI that fails with the underlay is no page of its own', async () => {
+  function createNetwork(isUp) {
+    const network = overlay()
+    const port = { interface: 'vni10', type: 'Broadcast', daemon: 'ospfd', passive: false }
+    if (!isUp)
+      network
+        .drop('route', ({ hostname, row }) => hostname === 'leaf02' && row.prefix === '10.0.0.11/32')
+        .route('leaf02', '10.0.0.11/32', [], { type: 'blackhole', protocol: 'static' })
+    return network.put('ospf', 'leaf01', {
+      ...port,
+      ...(isUp
+        ? { state: 'Full', neighbors: ['10.0.0.12'], neighborStates: ['Full'] }
+        : { state: 'No neighbor', neighbors: [], neighborStates: [] }),
+    })
+  }
+  const { pages } = await observe(createNetwork(true), createNetwork(false))
+  expect(pages).toEqual([expect.stringMatching(/^CRITICAL leaf02 drops 10\.0\.0\.11/)])
 })
 
 test('OSPF on the dummy interface of a VRF needs no neighbor', async () => {
