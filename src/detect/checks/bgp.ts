@@ -178,15 +178,18 @@ function hasPolledPeer({ peerRouterId, peerAddress }: Row, snapshot: NetworkStat
 const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
 
 /**
- * A family that only one side offers carries no routes, although the session is up. A session between
- * loopbacks that has EVPN in common needs no other family, and FRR offers IPv4 unless it is told not to.
+ * A family that only one side offers carries no routes, although the session is up. FRR offers IPv4 unless it
+ * is told not to, so two kinds of session may not need it: those between loopbacks that have EVPN in common,
+ * and those that only lack the other IP version than that of their addresses.
  */
 function compareFamilies(row: Row, snapshot: NetworkState, hostname: string): RowProblem {
   const { sentFamilies: sent, receivedFamilies: received } = row
   if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
+  const localOnly = subtractList(sent, received)
+  const peerOnly = subtractList(received, sent)
   const oneSided = [
-    ...subtractList(sent, received).map((family) => `${family} (local only)`),
-    ...subtractList(received, sent).map((family) => `${family} (peer only)`),
+    ...localOnly.map((family) => `${family} (local only)`),
+    ...peerOnly.map((family) => `${family} (peer only)`),
   ]
   if (oneSided.length === 0) return undefined
   const reason = `address family mismatch: ${oneSided.join(', ')}`
@@ -194,7 +197,12 @@ function compareFamilies(row: Row, snapshot: NetworkState, hostname: string): Ro
     [sent, received].every((families) => families.includes('l2VpnEvpn')) &&
     snapshot.rows(addressTable, hostname) !== undefined &&
     findSessionInterface({ hostname, row }, snapshot) === undefined
-  return isOverlay ? { reason, isHarmless: true } : reason
+  const version = parsePrefix(String(row.peerName))?.version
+  const isOtherVersion =
+    version !== undefined &&
+    sent.includes(`ipv${version}Unicast`) &&
+    [...localOnly, ...peerOnly].every((family) => family === `ipv${version === 4 ? 6 : 4}Unicast`)
+  return isOverlay || isOtherVersion ? { reason, isHarmless: true } : reason
 }
 
 export const bgpLossTest = createLostAdjacencyTest(dynamicBgpAdjacencies, {

@@ -106,6 +106,19 @@ describe('a BGP session on which only one end offers IPv4', () => {
     expect((await listPages(network)).healthy).toEqual([])
   })
 
+  test.each([
+    ['2001:db8::2', 'does not page', 0],
+    ['192.0.2.2', 'pages', 1],
+    ['swp51', 'pages', 1],
+  ])('to %s, with IPv6 in common, fails the check and %s', async (peerName, _, pageCount) => {
+    const network = leafSpine().put('bgp-details', 'leaf01', {
+      ...{ vrf: 'default', peerName, routerId: '10.0.0.11' },
+      ...{ sentFamilies: ['ipv4Unicast', 'ipv6Unicast'], receivedFamilies: ['ipv6Unicast'] },
+    })
+    expect(await listFindings(network, 'bgp')).toEqual([expect.stringContaining('ipv4Unicast (local only)')])
+    expect((await listPages(network)).healthy).toHaveLength(pageCount)
+  })
+
   test('pages if it is that of a link', async () => {
     const { healthy } = await listPages(createNetwork('swp51', null))
     expect(healthy).toEqual([expect.stringMatching(/^ERROR .*address family mismatch/)])
