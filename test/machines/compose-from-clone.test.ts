@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { ensureComposeV2 } from '../../lab/containers/compose-v2.ts'
 import { findEngineBlocker } from '../../lab/containers/engine.ts'
-import { ensureBaseImage } from '../../lab/machines/base-image.ts'
+import { ensureImageBase } from '../../lab/containers/image-base.ts'
 import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { endChild } from '../../lab/util/child.ts'
 import { skip } from '../setup/skip.ts'
@@ -39,7 +39,7 @@ function compose(...args) {
 /** The engine has no network, so this machine's Node, npm and npm cache stand in for the `node` image. */
 async function importImages({ engine }) {
   execFileSync(process.execPath, ['scripts/deb.ts', '--downloads'])
-  await engine.importImage(ensureBaseImage({ system: 'debian-12-setup' }), BUILD_ARGS.BASE_IMAGE)
+  await engine.importImage(ensureImageBase('debian-12-setup'), BUILD_ARGS.BASE_IMAGE)
   const context = join(lab.directory, 'builder')
   mkdirSync(context)
   const npm = dirname(dirname(realpathSync(readOutput('which', 'npm'))))

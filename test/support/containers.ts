@@ -6,7 +6,7 @@ import { LabNetwork } from '../../lab/cluster/netns.ts'
 import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { ContainerEngine } from '../../lab/containers/engine.ts'
-import { ensureBaseImage } from '../../lab/machines/base-image.ts'
+import { ensureImageBase } from '../../lab/containers/image-base.ts'
 import { runCleanups } from '../../lab/util/cleanup.ts'
 import { buildImages } from '../../scripts/image-build.ts'
 import { Load } from './load.ts'
@@ -126,7 +126,7 @@ export class ContainerLab {
     this.network.create()
     const [first, ...others] = this.hosts.map(({ engine }) => engine)
     await first!.start()
-    await first!.importImage(ensureBaseImage(), 'localhost/lab-base')
+    await first!.importImage(ensureImageBase(), 'localhost/lab-base')
     await buildImages({
       packages: { 'netq-agent': packageFile('netq-agent'), 'netq-ts': packageFile('netq-ts') },
       tags: ['latest'],
