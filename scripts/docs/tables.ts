@@ -60,6 +60,10 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       into account. \`portState\` to \`neighborSuppression\` apply to bridge ports, and \`udpPort\`, \`ttl\` and
       \`underlay\` to VXLAN interfaces.`,
     ruleset: 'The netfilter chains and sets that traces evaluate. Null `entries` are not known.',
+    kube_service: `The Kubernetes services in kube-proxy's rules, with a row for each address. \`type\` is
+      \`cluster-ip\`, \`external-ip\`, \`load-balancer\` or \`node-port\`, whose \`address\` is null.
+      \`trafficPolicy\` is \`cluster\`, \`local\`, or null without endpoints. \`localEndpoints\` is null unless
+      it is \`local\`.`,
     filter: `The nftables and iptables chains, tc filters, XDP programs and qdiscs that can drop packets. A null
       \`interface\` means all. \`drops\` is \`all\`, \`some\`, \`none\`, or null without a counter. \`dropped\` is
       the counter, rounded down to a power of ten.`,

@@ -15,6 +15,7 @@ import { vxlanTable } from './l2/vxlan.ts'
 import { addressTable } from './l3/address.ts'
 import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
+import { kubeServiceTable } from './l3/kube-service.ts'
 import { connectionLimitTable, kernelLimitTable } from './l3/limit.ts'
 import { neighborStateTable, neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
@@ -47,7 +48,7 @@ export const tables: readonly Table[] = [
   ...inventoryTables,
   ...[tunnelTable, wireguardTable],
   vrrpTable,
-  ...[forwardingTable, packetFilterTable, rulesetTable],
+  ...[forwardingTable, packetFilterTable, rulesetTable, kubeServiceTable],
   ...[probeTable, configTable, configOrderTable],
   ...[neighborStateTable, linkDetailsTable, cableBalanceTable],
   ...[socketTable, flowProbeTable, retransmissionTable],
@@ -71,9 +72,9 @@ export function getTableTitle(name: string): string {
   return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
-/** The tables with their own queries, except those that follow the traffic rather than the network. */
+/** The tables with their own queries, except those that follow traffic or pods rather than the network. */
 export const queryableTables: readonly Table[] = tables.filter(
-  (one) => one.shows.length > 0 && one !== socketTable && one !== retransmissionTable,
+  (one) => one.shows.length > 0 && ![socketTable, retransmissionTable, kubeServiceTable].includes(one),
 )
 
 export const queryableTableTitles: readonly string[] = [

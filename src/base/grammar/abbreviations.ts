@@ -47,6 +47,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['inventory', { minChars: 3, after: /\bshow$/ }],
   ['isis', { minChars: 2 }],
   ['junit', { minChars: 2 }],
+  ['kube-services', { minChars: 2 }],
   ['labels', { minChars: 2 }],
   ['node-summary', { minChars: 5 }],
   ['outages', { minChars: 2 }],

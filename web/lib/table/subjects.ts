@@ -55,6 +55,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'learned-intent',
     'forwarding',
     'filters',
+    'kube-services',
   ],
   'Alerts and changes': [
     ...[
