@@ -1,4 +1,5 @@
 import { errorMessage, type Logger } from '../base/platform/log.ts'
+import type { UnseenSubjects } from './definitions/missing-tools.ts'
 import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from './definitions/monitored-addresses.ts'
 import { splitAssignment } from './definitions/probe-assignment.ts'
 import type { PassiveLossListener, PassiveLossSource, RowSource } from './pipeline-interfaces.ts'
@@ -28,6 +29,10 @@ export class PassiveLossSwitch implements RowSource, PassiveLossListener {
 
   get unreadable(): NonNullable<RowSource['unreadable']> {
     return this.inner.unreadable ?? {}
+  }
+
+  get unseen(): UnseenSubjects {
+    return this.inner.unseen ?? {}
   }
 
   get leftOut(): NonNullable<RowSource['leftOut']> {

@@ -10,6 +10,7 @@ import type { AgentReportedInfo, CollectionFailure } from '../query/definitions/
 import type { DocumentKind, SampleData } from '../stats/definitions/samples.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
+import type { UnseenSubjects } from './definitions/missing-tools.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.
@@ -23,6 +24,8 @@ export interface RowSource {
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** Number of rows that are over the row limit or malformed, per table. */
   readonly leftOut?: Readonly<Record<string, number>>
+  /** What the tables lack because an optional program is missing. */
+  readonly unseen?: UnseenSubjects
   /** The names of the tables that the source never collects. */
   readonly notProvided?: readonly string[]
   /** Absent if the source cannot probe. */

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type ContainerEngine, findEngineBlocker } from '../../lab/containers/engine.ts'
@@ -139,12 +140,36 @@ function defineTests(): void {
     it("report the host's interfaces from the agent image", async () => {
       const options = [
         '--network=host',
+        '--name=host01',
         '--hostname=host01',
         '--cap-add=NET_ADMIN',
         '--env=NETQ_SERVERS=10.0.0.5',
       ]
       await expectSuccess(run('--detach', ...options, 'netq-agent'))
       await getServer().waitForOutput('netq host01 show ip addresses', /10\.0\.0\.5\/24/)
+    })
+
+    it("find the host's rule that drops a connection, or say that they cannot list it", async () => {
+      const agent = new Container(engine, 'host01')
+      const [enter, ...inside] = lab.network.inside('10.0.0.5')
+      const onHost = (script: string) =>
+        execFileSync(enter!, [...inside, 'sh', '-c', script], { stdio: 'pipe' })
+      const connect = () => onHost("timeout 2 bash -c 'echo >/dev/tcp/10.0.0.30/7777' 2>&1; echo status $?")
+      const trace = 'netq trace 10.0.0.30 from 10.0.0.5 ip-protocol tcp dst-port 7777'
+      expect(String(connect())).toContain('refused')
+      onHost(`ipset create closed hash:ip && ipset add closed 10.0.0.30 &&
+        iptables-nft -A OUTPUT -p tcp -m multiport --dports 7777,7778 -m set --match-set closed dst -j DROP`)
+      expect(String(connect())).toContain('status 124')
+      await getServer().waitForOutput(trace, /dropped: filter-rule\(host01, .*--match-set closed/)
+      const checkCoverage = 'netq check coverage; echo status $?'
+      expect(await getServer().run(checkCoverage)).not.toContain('needs the package')
+
+      await agent.run('rm /usr/sbin/nft && netq config restart agent')
+      await getServer().waitForOutput(
+        checkCoverage,
+        /host01 .*ruleset .*needs the package nftables.*status 0/s,
+      )
+      await getServer().waitForOutput(`${trace} strict; echo status $?`, /not verified.*status 2/s)
     })
 
     it('back up and rotate logs on a schedule', async () => {

@@ -94,8 +94,8 @@ export class TrialRecorder {
 
   private async collect(name: string): Promise<AgentReport> {
     const isChanged = this.applied.some(({ node }) => node === name)
-    const { rows, unreadable } = await this.network.collect(name, isChanged ? 'all' : 'reactive')
-    this.latest.set(name, { rows: { ...this.latest.get(name)!.rows, ...rows }, unreadable })
+    const { rows, ...gaps } = await this.network.collect(name, isChanged ? 'all' : 'reactive')
+    this.latest.set(name, { rows: { ...this.latest.get(name)!.rows, ...rows }, ...gaps })
     return this.toReport(name)
   }
 

@@ -3,6 +3,7 @@ import { MAX_REPORTED_LABEL_BYTES } from '../../base/text/net/labels.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 
 /** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES
@@ -20,6 +21,8 @@ interface TableHealth {
   failing?: { readonly since: number; readonly reason: string }
   /** Rows that are over the row limit or malformed. */
   droppedRows?: number
+  /** The subjects that no installed program can list. */
+  unseen?: readonly string[]
 }
 
 /**
@@ -63,6 +66,13 @@ export class CollectionHealth {
     if (previous?.reason !== reason) this.onChange()
   }
 
+  recordUnseen(table: Table, subjects: readonly string[]): void {
+    const health = this.tables.get(table.name)!
+    const { unseen = [] } = health
+    health.unseen = subjects
+    if (unseen.join() !== subjects.join()) this.onChange()
+  }
+
   /** Makes a table await its next poll, as at startup. A failure keeps its reason. */
   recordDelay(table: Table, startedAt: number): void {
     if (!this.tables.get(table.name)!.failing) this.recordFailure(table, startedAt, this.initialReason)
@@ -72,6 +82,16 @@ export class CollectionHealth {
   get leftOut(): Readonly<Record<string, number>> {
     const overLimit = [...this.tables].filter(([, { droppedRows }]) => droppedRows)
     return Object.fromEntries(overLimit.map(([name, { droppedRows }]) => [getTableTitle(name), droppedRows!]))
+  }
+
+  /** The subjects that each table lacks, by display name. */
+  get unseen(): UnseenSubjects {
+    const unseen: Record<string, readonly string[]> = {}
+    for (const [name, { unseen: subjects = [] }] of this.tables) {
+      const title = getTableTitle(name)
+      if (subjects.length > 0) unseen[title] = [...new Set([...(unseen[title] ?? []), ...subjects])]
+    }
+    return unseen
   }
 
   /**

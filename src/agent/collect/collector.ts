@@ -2,6 +2,7 @@ import type { Logger } from '../../base/platform/log.ts'
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
+import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 import type { RowSink, RowSource, SourceListener } from '../pipeline-interfaces.ts'
 import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'
 import { type KernelEventListener, listPollTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
@@ -92,6 +93,10 @@ export class TableCollector implements RowSource, KernelEventListener, PollSched
 
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
     return this.health.unreadable
+  }
+
+  get unseen(): UnseenSubjects {
+    return this.health.unseen
   }
 
   get leftOut(): Readonly<Record<string, number>> {

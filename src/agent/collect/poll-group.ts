@@ -16,7 +16,7 @@ import type { ThrottledLog } from '../throttled-log.ts'
 import type { CausalOrdering, PollScheduler } from './causal-ordering.ts'
 import type { CollectionHealth } from './collection-health.ts'
 import { KernelObjectCache } from './kernel-object-cache.ts'
-import { SourcePollState, toSourceKey } from './source-poll-state.ts'
+import { listUnseen, SourcePollState, toSourceKey } from './source-poll-state.ts'
 
 interface PollGroupOptions {
   readonly node: NodeAccess
@@ -256,6 +256,7 @@ export class TablePollGroup implements PollScheduler {
     startedAt: number,
   ): Promise<void> {
     const { ordering, health, maxRows } = this.options
+    health.recordUnseen(table, listUnseen(states))
     const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) return health.recordFailure(table, startedAt, problem)
     if (states.some((state) => state.status === 'unread')) return

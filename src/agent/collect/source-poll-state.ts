@@ -1,4 +1,4 @@
-import type { TableSource } from '../../tables/core/source-definitions.ts'
+import type { SourceSubject, TableSource } from '../../tables/core/source-definitions.ts'
 import type { SourceReadResult } from '../sources/exec.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 
@@ -11,6 +11,8 @@ const EVENT_DRIVEN_POLL_CYCLES = 20
 const ABSENT_POLL_CYCLES = 4
 /** A failed source is retried within this many cycles, whatever its normal interval. */
 const MAX_RETRY_CYCLES = 2
+/** The agent's packages depend on these programs, and every node has something for them to list. */
+const REQUIRED_PROGRAMS: readonly string[] = ['ip', 'bridge']
 
 /** Poll state of one source, which several tables may share. Times are in performance.now() milliseconds. */
 export class SourcePollState {
@@ -27,6 +29,8 @@ export class SourcePollState {
   private isServingTrigger = false
   /** Explains the part of the latest output that could not be read. */
   gap: string | undefined
+  /** What the node may have, and the latest poll could not list because a program is missing. */
+  unseen: SourceSubject | undefined
   /** Time of the extra poll that the latest output asked for. */
   repeatAt = Number.POSITIVE_INFINITY
   /** True once the source has been found since the agent started. */
@@ -68,7 +72,9 @@ export class SourcePollState {
   /** @param delayMs expected delay until the change shows in the source's output */
   markDue(delayMs = 0): void {
     const at = performance.now() + delayMs
-    if (this.status !== 'absent') this.due = { first: this.due?.first ?? at, last: at }
+    // Even without its program, a source must notice that its subject has appeared.
+    const hasSubject = this.source.kind === 'exec' && this.source.subject !== undefined
+    if (this.status !== 'absent' || hasSubject) this.due = { first: this.due?.first ?? at, last: at }
   }
 
   begin(): void {
@@ -83,10 +89,17 @@ export class SourcePollState {
     const program = getProgramName(this.source)
     this.gap = result.kind === 'output' ? result.gap : undefined
     if (this.gap !== undefined) log.warn(this.gap)
+    this.unseen = this.findUnseen(result)
     if (this.isOptional && result.kind !== 'output') {
       if (result.kind === 'failed') log.warn(`${result.message}; its data is unknown`)
       this.status = result.kind === 'absent' ? 'absent' : 'read'
       this.output = undefined
+      return
+    }
+    if (result.kind === 'absent' && !this.wasInstalled && REQUIRED_PROGRAMS.includes(program)) {
+      this.status = 'missing'
+      this.problem = `${program} is not installed (apt-get install iproute2)`
+      log.warn(this.problem)
       return
     }
     if (result.kind === 'absent') {
@@ -100,7 +113,7 @@ export class SourcePollState {
       } else log.warn(`${program} is not installed; its data is not collected`)
       return
     }
-    this.wasInstalled = true
+    if (!('wasSkipped' in result)) this.wasInstalled = true
     if (result.kind === 'output') {
       this.status = 'read'
       this.output = result.text
@@ -114,6 +127,14 @@ export class SourcePollState {
     this.status = 'unread'
     this.problem = result.message
   }
+
+  private findUnseen(result: SourceReadResult): SourceSubject | undefined {
+    if (this.source.kind !== 'exec') return undefined
+    if (result.kind === 'output') return this.source.findUnseen?.(result.text)
+    if (result.kind === 'absent') return result.unseen
+    // Any other source that fails makes its table unreadable.
+    return this.isOptional ? this.source.subject : undefined
+  }
 }
 
 /** Sources with the same key share one poll. */
@@ -126,5 +147,11 @@ export function toSourceKey(source: TableSource): string {
 /** Names a source in "not installed" messages: its program, daemon or script name. */
 function getProgramName(source: TableSource): string {
   if (source.kind === 'vty') return 'vtysh'
+  if (source.kind === 'exec' && source.requiresProgram) return source.requiresProgram
   return 'name' in source ? source.name : (source.scriptName ?? source.argv[0] ?? '')
 }
+
+/** Lists what these sources of a table could not list. */
+export const listUnseen = (states: readonly SourcePollState[]): SourceSubject[] => [
+  ...new Set(states.flatMap(({ unseen }) => unseen ?? [])),
+]

@@ -144,11 +144,17 @@ export class BatchWriter implements RowSink, DeliveryListener {
   /** The heartbeat fields that describe the collected and queued data. */
   getHealth(): Pick<
     AgentReportedInfo,
-    'spooledBatches' | 'spooledBytes' | 'unacknowledgedBatches' | 'unreadable' | 'leftOut' | 'ntpSync'
+    | 'spooledBatches'
+    | 'spooledBytes'
+    | 'unacknowledgedBatches'
+    | 'unreadable'
+    | 'unseen'
+    | 'leftOut'
+    | 'ntpSync'
   > {
     const { spool } = this.outbox
     const { isSynchronized } = this.ntp
-    const { unreadable } = this.source ?? {}
+    const { unreadable, unseen = {} } = this.source ?? {}
     const leftOut = { ...this.source?.leftOut }
     for (const name of this.incompleteTables) {
       const title = getTableTitle(name)
@@ -161,6 +167,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
       spooledBytes: spool.bytes + this.backlog.size,
       unacknowledgedBatches: spool.countAfter(this.acknowledgedSeq) + this.backlog.count,
       ...(unreadable && { unreadable: truncateToFitHeartbeat({ ...recovering, ...unreadable }) }),
+      ...(Object.keys(unseen).length === 0 ? {} : { unseen }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),
     }

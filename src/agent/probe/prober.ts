@@ -3,6 +3,7 @@ import { describeError, errorMessage, type Logger } from '../../base/platform/lo
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
+import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 import {
   type AssignedPair,
   assignmentSchema,
@@ -100,6 +101,10 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       ...this.collector.unreadable,
       ...(failure && Object.fromEntries(tables.map(({ name }) => [name, failure]))),
     }
+  }
+
+  get unseen(): UnseenSubjects {
+    return this.collector.unseen ?? {}
   }
 
   get leftOut(): Readonly<Record<string, number>> {

@@ -2,6 +2,7 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { socketTable } from '../../tables/host/socket.ts'
+import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { SOCKET_SAMPLE_INTERVAL_MS, SocketSummary } from './socket-summary.ts'
 
@@ -25,6 +26,10 @@ export class SocketSource implements RowSource {
 
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
     return { ...this.inner.unreadable, ...(this.failure && { [socketTable.name]: this.failure }) }
+  }
+
+  get unseen(): UnseenSubjects {
+    return this.inner.unseen ?? {}
   }
 
   get leftOut(): Readonly<Record<string, number>> {

@@ -1,6 +1,10 @@
 import { errorMessage } from '../../base/platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
-import { type ExecCommand, formatExecCommand } from '../../tables/core/source-definitions.ts'
+import {
+  type ExecCommand,
+  formatExecCommand,
+  type SourceSubject,
+} from '../../tables/core/source-definitions.ts'
 import { createSetPerNode, LOCAL_NODE, type NodeAccess } from './node-access.ts'
 
 /** Result of reading a source once. */
@@ -8,7 +12,9 @@ export type SourceReadResult =
   /** `gap` explains a part that could not be read. The rest is used, and the table counts as unreadable. */
   | { readonly kind: 'output'; readonly text: string; readonly gap?: string }
   /** The program is not installed. A script reports a missing program with exit status 127. */
-  | { readonly kind: 'absent' }
+  | { readonly kind: 'absent'; readonly unseen?: SourceSubject }
+  /** There is nothing to read, so the program was not started, and may not be installed. */
+  | { readonly kind: 'output'; readonly text: ''; readonly gap?: never; readonly wasSkipped: true }
   | { readonly kind: 'failed'; readonly message: string }
 
 /** Far above the output of the largest tables. Protects the node's memory from a broken program. */

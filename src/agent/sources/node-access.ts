@@ -13,6 +13,8 @@ export interface NodeAccess {
   connect(path: string, signal?: AbortSignal): Socket
   /** Lowers the limit on a response from FRR. */
   readonly maxResponseBytes?: number
+  /** Starts no program whose subject the node lacks. */
+  readonly skipsIdleSources?: boolean
 }
 
 export const LOCAL_NODE: NodeAccess = {

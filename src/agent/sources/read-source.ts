@@ -13,6 +13,7 @@ import { BIRD_RUN_DIRS, readBirdSource } from './bird-control.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { FRR_RUN_DIR, readVtySource } from './frr-vty.ts'
 import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
+import { mayHaveSubject } from './subjects.ts'
 import { readProcFiles, readShortFile, readSysctls } from './sysctl.ts'
 import { appendTimeDaemonReply } from './time-daemon.ts'
 
@@ -40,14 +41,19 @@ async function readExecSource(
   signal: AbortSignal,
   node: NodeAccess,
 ): Promise<SourceReadResult> {
-  const { requiresAnyOf, requiresProgram, mayNameTimeDaemon } = source
+  const { subject, requiresAnyOf, requiresProgram, mayNameTimeDaemon } = source
   if (
     source.isNeeded?.() === false ||
-    (requiresAnyOf && !node.enter(() => requiresAnyOf.some(readShortFile)))
+    (requiresAnyOf && !node.enter(() => requiresAnyOf.some(readShortFile))) ||
+    (subject && node.skipsIdleSources && !(await mayHaveSubject(subject, node)))
   )
-    return { kind: 'output', text: '' }
-  if (requiresProgram && !findExecutable(requiresProgram, commandEnvironment())) return { kind: 'absent' }
-  const result = await execCommand(source, timeoutMs, signal, undefined, node)
+    return { kind: 'output', text: '', wasSkipped: true }
+  const isMissing = requiresProgram && !findExecutable(requiresProgram, commandEnvironment())
+  const result: SourceReadResult = isMissing
+    ? { kind: 'absent' }
+    : await execCommand(source, timeoutMs, signal, undefined, node)
+  if (result.kind === 'absent' && subject && (await mayHaveSubject(subject, node)))
+    return { kind: 'absent', unseen: subject }
   if (!mayNameTimeDaemon || result.kind !== 'output') return result
   return { kind: 'output', text: await appendTimeDaemonReply(result.text, signal) }
 }

@@ -205,7 +205,7 @@ export const queryWarnings = defineCatalog({
   unverified: defineMessage(
     { check: safeTextSchema, items: numberFactSchema },
     (f) =>
-      `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
+      `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, f.check === 'coverage' ? 'table' : 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
   ),
   'cut-short': defineMessage(
     { check: safeTextSchema, items: numberFactSchema, why: safeTextSchema },
@@ -346,6 +346,10 @@ export const queryWarnings = defineCatalog({
     const hosts = [...names, ...(f.more > 0 ? [pluralize(f.more, 'more host')] : [])].join(', ')
     return `INCOMPLETE: the result is too large; rows were omitted for ${hosts}. Query one host at a time.`
   }),
+  unseen: defineMessage(
+    { ...hostSample({}), why: safeTextSchema },
+    (f) => `UNREADABLE: data is missing from ${formatHostnames(f)}: ${f.why}.`,
+  ),
   'left-out': defineMessage(
     hostSample({ table: safeNameSchema, rows: numberFactSchema }),
     (f) =>

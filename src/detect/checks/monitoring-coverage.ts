@@ -101,7 +101,14 @@ export const monitoringCoverageCheck: CheckDefinition = {
           // An operator can raise an agent's limit, but cannot repair a vendor's entry.
           findings.push(toFinding(snapshot.isPolled(hostname) ? { unknown: gap } : gap, { table }))
         }
-        return { checked: Math.max(Number(isFresh), findings.length), findings }
+        // A healthy node may lack an optional program for good.
+        const unseen = snapshot
+          .listUnseenParts(hostname)
+          .map(({ table, reason }) =>
+            toFinding({ unknown: `cannot be read: ${reason}`, isAdvisory: true }, { table }),
+          )
+        const checked = Math.max(Number(isFresh), findings.length) + unseen.length
+        return { checked, findings: [...findings, ...unseen] }
       },
     },
     {

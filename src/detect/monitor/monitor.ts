@@ -292,6 +292,7 @@ export class CheckMonitor {
       labels,
       info.protocol,
       Object.keys(info.unreadable ?? {}),
+      info.unseen,
       Object.keys(info.leftOut ?? {}),
       ...describeDevice(info),
     ]

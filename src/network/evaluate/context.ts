@@ -2,6 +2,7 @@ import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { formatPort } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { isTransit, listTakers, MAX_REENTRIES } from '../forwarding/gaps.ts'
+import { explainUnseenRules } from '../forwarding/node-settings.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { NetworkExit } from '../forwarding/path.ts'
 import type { Alteration, ForwardingGraph } from '../graph/forwarding-graph.ts'
@@ -72,7 +73,9 @@ export class EvaluationContext {
   }
 
   hasKnownRules(hostname: string): boolean {
-    return this.snapshot.rows(rulesetTable, hostname) !== undefined
+    return (
+      this.snapshot.rows(rulesetTable, hostname) !== undefined && !explainUnseenRules(this.snapshot, hostname)
+    )
   }
 
   /** Lists the gateways that may hand back a packet for an address. */

@@ -5,6 +5,9 @@ import { type Condition, matchAll, matchAny, type Truth, UNKNOWN_CONDITION } fro
 /** Returns the row of an ipset in the `ruleset` table. */
 export type IpsetLookup = (name: string) => Row | undefined
 
+/** These sets have no family, and match the packets of both IP versions. */
+const VERSIONLESS_TYPES: readonly unknown[] = ['bitmap:port', 'hash:mac']
+
 /**
  * Compiles `--match-set`.
  * @param sides `src` or `dst`, for each part of an element
@@ -20,7 +23,7 @@ export function matchIpset(name: string, sides: readonly string[], findIpset: Ip
   }
   const types = String(row.tableName).replace(/.*:/, '').split(',')
   if (sides.length < types.length) return () => false
-  const version = row.tableName === 'bitmap:port' ? undefined : row.family === 'ip6' ? 6 : 4
+  const version = VERSIONLESS_TYPES.includes(row.tableName) ? undefined : row.family === 'ip6' ? 6 : 4
   // The longest prefix decides, which may be an exception.
   const elements = entries
     .map((entry) => ({

@@ -12,6 +12,13 @@ import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 const NOT_REPORTED: Row = {}
 const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
 
+/** Without these, whole rules are unseen. A rule that lacks only a set or a match is undecided by itself. */
+const RULE_SUBJECTS: readonly string[] = ['nftables', 'iptables-legacy', 'ebtables-legacy', 'qdisc']
+
+/** Says which of a node's rules its agent has no program to list, if any. */
+export const explainUnseenRules = (snapshot: NetworkState, hostname: string): string | undefined =>
+  snapshot.listUnseenParts(hostname).find(({ subject }) => RULE_SUBJECTS.includes(subject))?.reason
+
 /** True if a row of the `filter` table is one of these base chains. */
 const isCollected = ({ kind, name }: Row, chains: readonly StoredRow[] = []): boolean =>
   chains.some(
@@ -108,7 +115,8 @@ export class NodeSettings {
       .map(({ row }) => row)
       .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))
       .filter((row) => !isEvaluated(row))
-    if (filters.length === 0) return undefined
+    const why = explainUnseenRules(this.snapshot, hostname)
+    if (filters.length === 0) return why ? pathWarnings.create('filter-unseen', { hostname, why }) : undefined
     const dropping = filters.filter(({ drops }) => drops === 'all' || drops === 'some')
     const listed = (dropping.length > 0 ? dropping : filters).map(({ kind, name }) => `${kind} ${name}`)
     const facts = { hostname, filters: formatShortList([...new Set(listed)]) }

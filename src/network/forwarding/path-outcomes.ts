@@ -477,6 +477,10 @@ export const pathWarnings = defineCatalog({
     rule,
     (f) => `a policy rule on ${f.hostname} may or may not match, so both routes are followed (${f.rule})`,
   ),
+  'filter-unseen': defineMessage(
+    { ...node, why: safeTextSchema },
+    (f) => `the packet filter rules of ${f.hostname} are not known: ${f.why}`,
+  ),
   'filter-unreadable': defineMessage(node, (f) => `the packet filter rules of ${f.hostname} are not known`),
   'acl-unknown': defineMessage(node, (f) => `${f.hostname} is polled, and its access lists are not known`),
   translated: defineMessage(

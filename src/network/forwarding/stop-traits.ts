@@ -182,6 +182,7 @@ const MAY_HIDE_DROP: Readonly<Record<PathWarning['code'], boolean>> = {
   'resolution-doubtful': true,
   'rule-undecided': false,
   'filter-unreadable': true,
+  'filter-unseen': true,
   'acl-unknown': true,
   translated: false,
   'exceeds-mtu': true,

@@ -34,7 +34,12 @@ import { completePolledLinks } from './polled-links.ts'
 import { addPolledTables } from './polled-tables.ts'
 import type { UnheldRoutes } from './route-overflow.ts'
 import { findIndexedRows, indexRows, MAX_UNINDEXED_ROWS, type RowIndex } from './row-index.ts'
-import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
+import {
+  listUnreadableTables,
+  listUnseenParts,
+  type UnreadableTable,
+  type UnseenPart,
+} from './unreadable-tables.ts'
 
 type ReadListener = (table: Table, hostname: string) => void
 
@@ -411,7 +416,14 @@ export class NetworkState {
     const agent = this.data.agents.get(hostname)!
     const { info, labels } = agent
     const text = agentTexts.get(agent, () =>
-      JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels, ...describeDevice(info)]),
+      JSON.stringify([
+        info.protocol,
+        info.unreadable,
+        info.unseen,
+        info.leftOut,
+        labels,
+        ...describeDevice(info),
+      ]),
     )
     return this.findLiveness(hostname)!.status + text
   }
@@ -528,6 +540,11 @@ export class NetworkState {
   listUnreadableTables(hostname: string): readonly UnreadableTable[] {
     const agent = this.data.agents.get(hostname)
     return agent ? listUnreadableTables([agent]) : []
+  }
+
+  listUnseenParts(hostname: string): readonly UnseenPart[] {
+    const agent = this.data.agents.get(hostname)
+    return agent?.info.unseen ? listUnseenParts(agent) : []
   }
 
   /** Counts the rows per table that the agent dropped at its limit. Any of them could be a failure. */

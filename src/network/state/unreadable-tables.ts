@@ -1,3 +1,4 @@
+import { describeUnseenSubject } from '../../agent/definitions/missing-tools.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
 import { findTable } from '../../tables/index.ts'
@@ -49,5 +50,18 @@ function listFailures({ info }: AgentRecord) {
 export function isTableCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
   return (
     evaluateLiveness(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
+  )
+}
+
+/** The part of a table that an agent cannot list, because an optional program is missing. */
+export interface UnseenPart {
+  readonly table: string
+  readonly subject: string
+  readonly reason: string
+}
+
+export function listUnseenParts({ info }: AgentRecord): UnseenPart[] {
+  return Object.entries(info.unseen ?? {}).flatMap(([table, subjects]) =>
+    subjects.map((subject) => ({ table, subject, reason: describeUnseenSubject(subject) })),
   )
 }

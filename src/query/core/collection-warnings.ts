@@ -1,5 +1,5 @@
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
+import { listUnseenParts, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../definitions/store-reader.ts'
@@ -20,8 +20,25 @@ export function buildCollectionWarnings(
   return [
     ...buildAgentWarnings(agents, health, now, ['Rotten', 'Waiting']),
     ...buildUnreadableTableWarnings(unreadable, now),
+    ...buildUnseenWarnings(agents, tables),
     ...[...tables].flatMap((table) => buildExcludedRowWarnings(agents, table)),
   ]
+}
+
+/** Builds one warning per missing program, listing the hosts. */
+function buildUnseenWarnings(agents: readonly AgentRecord[], tables: ReadonlySet<string>): QueryWarning[] {
+  const parts = agents.flatMap((agent) =>
+    listUnseenParts(agent).flatMap(({ table, reason }) =>
+      tables.has(table) ? { hostname: agent.hostname, reason } : [],
+    ),
+  )
+  return [...Map.groupBy(parts, ({ reason }) => reason)].slice(0, MAX_LISTED_WARNINGS).map(([why, group]) => {
+    const hostnames = [...new Set(group.map(({ hostname }) => hostname))]
+    return queryWarnings.create('unseen', {
+      why,
+      ...summarizeHostsForWarning(hostnames, (hostname) => ({ hostname })),
+    })
+  })
 }
 
 /** Names the polled devices that do not provide some of these tables, which are unknown there, not empty. */

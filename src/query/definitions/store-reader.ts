@@ -1,3 +1,4 @@
+import type { UnseenSubjects } from '../../agent/definitions/missing-tools.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../../base/messages/quota-reasons.ts'
 import type { ChangeLoss, ReportedLoss } from '../../base/protocol/lost-changes.ts'
 import type { Alert, AlertingStatus } from '../../detect/definitions/alerts/alert.ts'
@@ -62,6 +63,8 @@ export interface AgentReportedInfo {
   readonly heartbeatMs: number
   /** The tables that the agent cannot collect, by name. Older agents do not report this. */
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
+  /** What the tables lack because an optional program is missing, if anything. Undefined before 0.5.0. */
+  readonly unseen?: UnseenSubjects
   /** The number of rows omitted from each table that exceeds the agent's row limit. */
   readonly leftOut?: Readonly<Record<string, number>>
   /** The number of configuration files and YAML tags that the agent ignored at its start, if any. */

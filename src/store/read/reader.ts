@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import { parseQuotaReason } from '../../base/messages/quota-reasons.ts'
 import { nameListSchema } from '../../base/messages/schemas.ts'
 import { parseEntryTime } from '../../base/protocol/entry-id.ts'
@@ -234,6 +235,9 @@ export async function readAgentRecord(
   return hash.info === undefined ? undefined : parseAgentRecord(host, hash)
 }
 
+const wordSchema = z.string().regex(/^[a-z][a-z0-9-]{0,39}$/)
+const unseenSchema = z.record(wordSchema, z.array(wordSchema).max(16))
+
 function parseAgentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
   const reported = parseUntrustedObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentReportedInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)
@@ -243,6 +247,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   const unreachableServers = reported.unreachableServers
     ? nameListSchema.safeParse(reported.unreachableServers).data
     : undefined
+  const unseen = reported.unseen ? unseenSchema.safeParse(reported.unseen).data : undefined
   const labels = parseReportedLabels(reported.labels)
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
@@ -257,6 +262,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     // Use the interval as clamped by the store, not the one that the agent reported.
     heartbeatMs: Number(hash.heartbeat ?? DEFAULT_HEARTBEAT_MS),
     ...(unreadable === undefined ? {} : { unreadable }),
+    ...(unseen && { unseen }),
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
     ...(number('configWarnings') > 0 ? { configWarnings: number('configWarnings') } : {}),
     ...(unreachableServers && { unreachableServers }),

@@ -70,9 +70,29 @@ interface PollSchedule {
   readonly repeatAfterMs?: (output: string) => number | undefined
 }
 
+/** What an optional program lists. The agent can tell without the program whether a node has any. */
+export type SourceSubject =
+  | 'nftables'
+  | 'iptables-nft'
+  | 'iptables-legacy'
+  | 'ebtables-legacy'
+  | 'ipset'
+  | 'qdisc'
+  | 'wireguard'
+  | 'team'
+  | 'vxlan'
+  | 'port'
+  | 'mstpd'
+  | 'lldpd'
+  | 'containerd'
+
 /** The output of a command. A command that is not installed is logged once and is not an error. */
 export interface ExecSource extends PollSchedule, ExecCommand {
   readonly kind: 'exec'
+  /** If the program is missing and the node may have such a thing, the agent reports it as unseen. */
+  readonly subject?: SourceSubject
+  /** Returns what an output leaves out, because a second program is missing. */
+  readonly findUnseen?: (output: string) => SourceSubject | undefined
   /** Files in /proc. While all are empty or missing, the output is empty and no process is started. */
   readonly requiresAnyOf?: readonly string[]
   /** A program that the script needs. While it is not installed, no process is started. */

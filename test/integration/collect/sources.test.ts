@@ -191,8 +191,8 @@ describe('nftables', () => {
     })
 
   it.each([
-    ['no program', {}, 0, ''],
-    ['a kernel without it', { nft: 'echo "Protocol not supported" >&2; exit 1' }, 0, ''],
+    ['no program', {}, 127, ''],
+    ['a kernel without it', { nft: 'echo "Protocol not supported" >&2; exit 1' }, 127, ''],
     ['a refusal', { nft: 'echo "Operation not permitted" >&2; exit 1' }, 1, ''],
     ['an nft without -t', { nft: '[ $1 = list ] && echo rules' }, 0, 'rules\n'],
     ['only iptables-nft', { 'iptables-nft-save': 'echo rules' }, 0, '# iptables-nft-save\nrules\n'],

@@ -1,4 +1,4 @@
-import type { KernelLink } from './netlink-requests.ts'
+import type { KernelLink } from '../../sources/netlink-requests.ts'
 import type { NetworkNamespace } from './network-namespace.ts'
 
 /** A node, or the namespace that has the bridges. */

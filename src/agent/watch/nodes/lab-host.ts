@@ -39,7 +39,7 @@ export class LabHost {
     this.hostname = hostname
     this.labels = isBridge ? { role: BRIDGE_ROLE } : subject.labels
     this.access = new OutsideAccess(system, namespace, files)
-    this.tables = createNodeTables({ isBridge, namespace, access: this.access, listCables, createFilter })
+    this.tables = createNodeTables({ isBridge, access: this.access, listCables, createFilter })
   }
 
   /** keepalived is read from its configuration and its process, which the collectors do not see. */

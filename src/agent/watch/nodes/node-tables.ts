@@ -1,5 +1,3 @@
-import { listDirectory } from '../../../base/platform/files.ts'
-import { findExecutable } from '../../../base/platform/native/spawn.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../../../collect/linux/core/linux-table.ts'
 import { linuxContainerdTable } from '../../../collect/linux/host/containerd.ts'
 import { linuxDockerTables } from '../../../collect/linux/host/docker.ts'
@@ -8,10 +6,7 @@ import { createLinuxTables } from '../../../collect/linux/index.ts'
 import { GatewayMemory, withGatewayMemory } from '../../../collect/linux/l3/neighbor-state.ts'
 import { defineSysctlSource, type TableSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
-import { commandEnvironment } from '../../sources/exec.ts'
-import { readShortFile } from '../../sources/sysctl.ts'
 import type { Cable } from './cabling.ts'
-import type { NetworkNamespace } from './network-namespace.ts'
 import type { OutsideAccess } from './outside-access.ts'
 import type { RowFilter } from './row-filters.ts'
 
@@ -32,7 +27,6 @@ export const CABLE_SOURCES: readonly TableSource[] = [lldpSource, bridgePortSour
 
 export interface NodeTableOptions {
   readonly isBridge: boolean
-  readonly namespace: NetworkNamespace
   readonly access: OutsideAccess
   listCables(): readonly Cable[]
   /** Returns a filter for the current interfaces. */
@@ -46,11 +40,8 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
   const conditions = listScriptConditions(options)
   const addCondition = (source: TableSource): TableSource => {
     if (source.kind !== 'exec') return source
-    const { scriptName = '', requiresProgram } = source
-    const hasSubject = conditions.get(scriptName)
-    if (!hasSubject) return source
-    // A program that is first missed after an empty output would count as removed.
-    return { ...source, isNeeded: () => hasSubject() && (!requiresProgram || isInstalled(requiresProgram)) }
+    const isNeeded = conditions.get(source.scriptName ?? '')
+    return isNeeded ? { ...source, isNeeded } : source
   }
   const adapt = (table: LinuxTableDefinition): LinuxTableDefinition => {
     const { name, incremental } = table
@@ -69,11 +60,7 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
         ...table.sources.map(addCondition),
         ...(isBridge && name === 'link' ? [bridgePortSource] : []),
       ],
-      parse(outputs, at) {
-        if (name === 'ruleset' && !isInstalled('nft') && options.namespace.hasNftables())
-          throw new Error('there are nftables rules, and this machine lacks nft (apt-get install nftables)')
-        return parseRows(createFilter(), () => table.parse(outputs, at))
-      },
+      parse: (outputs, at) => parseRows(createFilter(), () => table.parse(outputs, at)),
       ...(incremental && {
         incremental: {
           ...incremental,
@@ -91,8 +78,6 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
     .map(adapt)
 }
 
-const isInstalled = (program: string) => findExecutable(program, commandEnvironment()) !== undefined
-
 const toLldpRow = ({ peerMtu, ...cable }: Cable): Row => ({
   ...cable,
   peerPortId: cable.peerInterface,
@@ -100,38 +85,12 @@ const toLldpRow = ({ peerMtu, ...cable }: Cable): Row => ({
   peerPortDescription: '',
 })
 
-/** Tells, by script name, whether a script could print anything. Most nodes need few of them. */
-function listScriptConditions({ isBridge, namespace, access }: NodeTableOptions): Map<string, () => boolean> {
-  const hasKind = (kind: string | undefined) => () =>
-    namespace.listLinks().some((link) => link.kind === kind && link.name !== 'lo')
-  const hasPorts = () =>
-    hasKind(undefined)() ||
-    namespace.listLinks().some(({ name, kind }) => /^swp/.test(name) && kind !== 'veth')
-  const hasNftables = () => namespace.hasNftables()
-  const hasIptables = () =>
-    access.enter(() => ['ip', 'ip6'].some((ip) => readShortFile(`/proc/net/${ip}_tables_names`)))
-  const hasUserspaceStp = () =>
-    access.enter(() =>
-      listDirectory('/sys/class/net').some(
-        (name) => readShortFile(`/sys/class/net/${name}/bridge/stp_state`) === '2',
-      ),
-    )
+/** Tells, by script name, whether a script could print anything that belongs to the node. */
+function listScriptConditions({ isBridge, access }: NodeTableOptions): Map<string, () => boolean> {
   return new Map([
-    ['ports', hasPorts],
-    ['modules', hasPorts],
-    ['teamdctl', hasKind('team')],
-    ['wg', hasKind('wireguard')],
-    ['vlan tunnels', hasKind('vxlan')],
-    ['flood lists', hasKind('vxlan')],
-    ['router MACs', hasKind('vxlan')],
-    ['mstpctl', hasUserspaceStp],
     ['route table names', () => access.hasTableNames()],
     ['rule table names', () => access.hasTableNames()],
     // The counters of this machine's chains count other traffic than the lab's.
-    ['nftables', () => !isBridge && hasNftables()],
-    ['ruleset', hasNftables],
-    ['iptables', hasIptables],
-    ['ipset', () => hasNftables() || hasIptables()],
-    ['ebtables', hasKind('bridge')],
+    ['nftables', () => !isBridge],
   ])
 }

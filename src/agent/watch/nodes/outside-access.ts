@@ -22,6 +22,8 @@ const NAME_PATTERN = /^[\w.-]{1,64}$/
 export class OutsideAccess implements NodeAccess {
   /** All nodes share this process's memory. */
   readonly maxResponseBytes = 16 << 20
+  /** Most nodes need few of the scripts. */
+  readonly skipsIdleSources = true
   private readonly files: NodeFiles | undefined
   private readonly view: NodeView
   /** The contents of the view's /etc/iproute2. */

@@ -1,6 +1,6 @@
 import { type Row, toListItems } from '../../../tables/core/table.ts'
+import type { KernelLink } from '../../sources/netlink-requests.ts'
 import type { Cable } from './cabling.ts'
-import type { KernelLink } from './netlink-requests.ts'
 
 /** Removes rows of a table. All routes of one prefix are passed together. */
 export type RowFilter = (tableName: string, rows: Row[]) => Row[]

@@ -3,7 +3,8 @@ import type { LinuxTableDefinition } from '../../../collect/linux/core/linux-tab
 import type { CollectionFailure } from '../../../query/definitions/store-reader.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
-import { SourcePollState, toSourceKey } from '../../collect/source-poll-state.ts'
+import { listUnseen, SourcePollState, toSourceKey } from '../../collect/source-poll-state.ts'
+import type { UnseenSubjects } from '../../definitions/missing-tools.ts'
 import { LOCAL_NODE, type NodeAccess } from '../../sources/node-access.ts'
 import { readTableSource } from '../../sources/read-source.ts'
 import { ThrottledLog } from '../../throttled-log.ts'
@@ -14,6 +15,7 @@ export interface Collection {
   /** By table name. */
   readonly rows: Readonly<Record<string, readonly Row[]>>
   readonly unreadable: Readonly<Record<string, CollectionFailure>>
+  readonly unseen: UnseenSubjects
 }
 
 /** Runs the agent's sources and parsers for one node on request, instead of on its schedule. */
@@ -32,13 +34,15 @@ export class SnapshotCollector {
     for (const [key, source] of sources) {
       const state = this.states.get(key) ?? new SourcePollState(source)
       this.states.set(key, state)
-      if (state.status !== 'absent')
-        state.recordResult(await readTableSource(source, TIMEOUT_MS, signal, this.node), this.log)
+      state.recordResult(await readTableSource(source, TIMEOUT_MS, signal, this.node), this.log)
     }
     const rows: Record<string, readonly Row[]> = {}
     const unreadable: Record<string, CollectionFailure> = {}
+    const unseen: Record<string, readonly string[]> = {}
     for (const table of tables) {
       const states = table.sources.map((source) => this.states.get(toSourceKey(source))!)
+      const subjects = listUnseen(states)
+      if (subjects.length > 0) unseen[getTableTitle(table.name)] = subjects
       try {
         const problem = states.find((state) => state.problem !== undefined)?.problem
         if (problem !== undefined) throw new Error(problem)
@@ -50,6 +54,6 @@ export class SnapshotCollector {
         unreadable[getTableTitle(table.name)] = { since: Date.now(), why: errorMessage(error) }
       }
     }
-    return { rows, unreadable }
+    return { rows, unreadable, unseen }
   }
 }

@@ -1,6 +1,6 @@
-import { getSystemErrorMessage, getSystemErrorName } from 'node:util'
 import { loadSocketCalls } from '../../../base/platform/native/ffi.ts'
 import { AF_NETLINK, SOCK_RAW } from '../../../base/platform/native/netlink.ts'
+import { createSystemError } from '../../sources/netlink-requests.ts'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
 export const CLONE_FS = 0x200
@@ -25,11 +25,6 @@ let systemCalls: Promise<SystemCalls> | undefined
 export function loadSystemCalls(): Promise<SystemCalls> {
   systemCalls ??= bindSystemCalls()
   return systemCalls
-}
-
-export function createSystemError(action: string, errno: number): NodeJS.ErrnoException {
-  const error = new Error(`${action} failed: ${getSystemErrorMessage(-errno)}`)
-  return Object.assign(error, { code: getSystemErrorName(-errno) })
 }
 
 async function bindSystemCalls() {

@@ -8,13 +8,15 @@ const MAX_ELEMENTS = 4000
 export const ipsetSource: ExecSource = {
   ...defineScriptSource(
     'ipset',
-    `sets=$(ipset -t list | awk '/^Name:/ { name = $2 } /^Type:/ { type = $2 } /^Header:/ { header = substr($0, 8) }
+    `headers=$(ipset -t list) || exit
+sets=$(echo "$headers" | awk '/^Name:/ { name = $2 } /^Type:/ { type = $2 } /^Header:/ { header = substr($0, 8) }
   /^References:/ { uses = $2 } /^Number of entries:/ && uses > 0 {
     print($4 <= ${MAX_ELEMENTS} ? "save " name : "create " name " " type header " # large") }')
 echo "$sets" | grep '^create '
 echo "$sets" | grep '^save ' | ipset restore`,
     { triggers: ['nftables'] },
   ),
+  subject: 'ipset',
   requiresProgram: 'ipset',
   isOptional: true,
 }
@@ -31,7 +33,9 @@ export function parseIpsets(output: string, rules: readonly string[]): Row[] {
     const length = / netmask (\d+)/.exec(options)?.[1]
     const elements = [...section.matchAll(/^add \S+ (\S+)(.*)/gm)].map(([, element, flags]) => {
       const exception = /^[^"]* nomatch/.test(flags!) ? ' nomatch' : ''
-      return `${length ? element!.replace(/^[^,]+/, `$&/${length}`) : element}${exception}`
+      // The name of the interface is then a prefix, written as in nftables.
+      const wildcard = flags!.replace(/"[^"]*"/, '').includes(' wildcard') ? '*' : ''
+      return `${length ? element!.replace(/^[^,]+/, `$&/${length}`) : element}${wildcard}${exception}`
     })
     // Elements with a timeout come and go all the time, as those of a ban list do.
     const isUnknown = filled.has(name) || / bitmask /.test(options) || / timeout [1-9]/.test(section)

@@ -1,4 +1,5 @@
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
+import { markOmittedExtensions, PRINT_EXTENSION_NOTES } from './omitted-extensions.ts'
 
 const COUNTER_INTERVAL_MS = 15_000
 /** Legacy iptables announces no changes. */
@@ -6,42 +7,51 @@ const LEGACY_INTERVAL_MS = 8000
 
 /**
  * Prints the nftables ruleset, which includes the rules of iptables-nft. `-t` omits the elements of named
- * sets, which can number millions; old versions lack it. A kernel without nftables has no rules.
+ * sets, which can number millions; old versions lack it. Without kernel support, `nft` counts as missing.
  */
-export const nftablesSource = defineScriptSource(
-  'nftables',
-  `if command -v nft >/dev/null; then
-  { error=$(nft -t list ruleset 2>/dev/null >&3 || nft list ruleset 2>&1 >&3); } 3>&1 && exit
-  case $error in *'not supported'*) exit 0 ;; esac
-  echo "$error" >&2
+export const nftablesSource: ExecSource = {
+  ...defineScriptSource(
+    'nftables',
+    `if command -v nft >/dev/null; then
+  if { notes=$(nft -t list ruleset 2>&1 >&3) || notes=$(nft list ruleset 2>&1 >&3); } 3>&1; then
+    ${PRINT_EXTENSION_NOTES}
+    exit
+  fi
+  case $notes in *'not supported'*) exit 127 ;; esac
+  echo "$notes" >&2
   exit 1
 fi
+command -v iptables-nft-save >/dev/null || exit 127
 for save in iptables-nft-save ip6tables-nft-save; do
   if command -v $save >/dev/null; then echo "# $save" && $save -c || exit; fi
 done`,
-  {
-    triggers: ['nftables'],
-    isEventDriven: true,
-    repeatAfterMs: (output) =>
-      /counter packets .* (drop|reject)|(ct count|connlimit|#conn).* counter |^\[.* -j (DROP|REJECT)/m.test(
-        output,
-      )
-        ? COUNTER_INTERVAL_MS
-        : undefined,
-  },
-)
+    {
+      triggers: ['nftables'],
+      isEventDriven: true,
+      repeatAfterMs: (output) =>
+        /counter packets .* (drop|reject)|(ct count|connlimit|#conn).* counter |^\[.* -j (DROP|REJECT)/m.test(
+          output,
+        )
+          ? COUNTER_INTERVAL_MS
+          : undefined,
+    },
+  ),
+  subject: 'nftables',
+}
 
 /** Runs only if a legacy table is loaded. */
-export const legacyIptablesSource = {
+export const legacyIptablesSource: ExecSource = {
   ...defineScriptSource(
     'iptables',
     `for ip in ip ip6; do
   read -r _ 2>/dev/null </proc/net/\${ip}_tables_names || continue
-  save=$(command -v \${ip}tables-legacy-save || command -v \${ip}tables-save) || continue
+  save=$(command -v \${ip}tables-legacy-save || command -v \${ip}tables-save) || exit 127
+  case $($save --version 2>&1) in *nf_tables*) exit 127 ;; esac
   echo "# \${ip}tables-save" && $save -c || exit
 done`,
     { repeatAfterMs: () => LEGACY_INTERVAL_MS },
   ),
+  subject: 'iptables-legacy',
   requiresAnyOf: ['/proc/net/ip_tables_names', '/proc/net/ip6_tables_names'],
 }
 
@@ -84,7 +94,7 @@ function parseRuleset(output: string): NetfilterChain[] {
   let chain: NetfilterChain | undefined
   // A comment may span lines, which would otherwise be taken for rules.
   const unfolded = output.replace(/\s(?:comment|prefix) "[^"]*"/g, (text) => text.replaceAll('\n', ' '))
-  for (const line of unfolded.split('\n')) {
+  for (const line of markOmittedExtensions(unfolded).split('\n')) {
     const [, family, tableName] = /^table (\S+) (.+) \{/.exec(line) ?? []
     const name = /^\tchain (.+) \{/.exec(line)?.[1]
     if (family && tableName) table = { family, table: tableName, isDormant: false }

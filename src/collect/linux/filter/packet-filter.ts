@@ -1,4 +1,8 @@
-import { defineExecSource, defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import {
+  defineExecSource,
+  defineScriptSource,
+  type ExecSource,
+} from '../../../tables/core/source-definitions.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { parseJsonObjects } from '../core/json.ts'
@@ -202,16 +206,17 @@ function listXdpPrograms(output: string | undefined): PacketFilter[] {
  * Lists the `filter` table of legacy ebtables, which holds the MAC ACLs of Cumulus Linux. Elsewhere it runs
  * only if the module is loaded, because a listing would load it. The rules of ebtables-nft are in nftables.
  */
-const legacyEbtablesSource = {
+const legacyEbtablesSource: ExecSource = {
   ...defineScriptSource(
     'ebtables',
-    `program=$(command -v ebtables-legacy || command -v ebtables) || exit 0
-case $("$program" --version) in *nf_tables*) exit 0 ;; esac
+    `program=$(command -v ebtables-legacy || command -v ebtables) || exit 127
+case $("$program" --version) in *nf_tables*) exit 127 ;; esac
 { error=$("$program" -L 2>&1 >&3); } 3>&1 && exit
 case $error in *"doesn't support"*) exit 0 ;; esac
 echo "$error" >&2
 exit 1`,
   ),
+  subject: 'ebtables-legacy',
   requiresAnyOf: ['/sys/module/ebtable_filter/initstate', '/etc/cumulus/switchd.conf'],
 }
 

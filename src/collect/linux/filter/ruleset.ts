@@ -1,4 +1,8 @@
-import { defineScriptSource, defineSysctlSource } from '../../../tables/core/source-definitions.ts'
+import {
+  defineScriptSource,
+  defineSysctlSource,
+  type ExecSource,
+} from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { maskFilterRule } from '../config/secrets.ts'
@@ -11,6 +15,7 @@ import {
   type NetfilterChain,
   parseNetfilterChains,
 } from './netfilter.ts'
+import { hasOmittedExtensions, PRINT_EXTENSION_NOTES } from './omitted-extensions.ts'
 
 /** A change of a set's elements triggers no poll. */
 const SET_INTERVAL_MS = 15_000
@@ -22,27 +27,33 @@ const MAX_TOTAL_CHARS = 256_000
  * Prints the ruleset with the elements of its sets, unless that takes over 64 MB or 2 s of CPU time. `nft`
  * cannot print the extensions of iptables-nft exactly, so the saved rules follow if there are any.
  */
-const rulesetSource = defineScriptSource(
-  'ruleset',
-  `command -v nft >/dev/null || exit 0
-exec 3>&1
+const rulesetSource: ExecSource = {
+  ...defineScriptSource(
+    'ruleset',
+    `exec 3>&1
 if ! notes=$(ulimit -c 0; ulimit -d 65536; ulimit -t 2; nft list ruleset 2>&1 >&3); then
-  case $notes in *'not supported'*) exit 0 ;; esac
+  case $notes in *'not supported'*) exit 127 ;; esac
   printf '\\n# terse\\n'
   notes=$(nft -t list ruleset 2>&1 >&3) || { echo "$notes" >&2; exit 1; }
 fi
-case $notes in *iptables-nft*)
+${PRINT_EXTENSION_NOTES}
+case $notes in *iptables-nft* | *'XT '*)
   for save in iptables-nft-save ip6tables-nft-save; do echo "# $save"; $save -c 2>/dev/null || :; done
 esac`,
-  {
-    triggers: ['nftables'],
-    isEventDriven: true,
-    repeatAfterMs: (output) =>
-      output.length < 2 * MAX_TOTAL_CHARS && /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output)
-        ? SET_INTERVAL_MS
-        : undefined,
-  },
-)
+    {
+      triggers: ['nftables'],
+      isEventDriven: true,
+      repeatAfterMs: (output) =>
+        output.length < 2 * MAX_TOTAL_CHARS && /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output)
+          ? SET_INTERVAL_MS
+          : undefined,
+    },
+  ),
+  subject: 'nftables',
+  requiresProgram: 'nft',
+  findUnseen: (output) =>
+    hasOmittedExtensions(output) && !/^\*\w+$/m.test(output) ? 'iptables-nft' : undefined,
+}
 
 /** These settings do what a rule would, and so are reported as one. */
 const PING_SETTINGS = [

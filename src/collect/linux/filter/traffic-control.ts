@@ -1,4 +1,8 @@
-import { defineExecSource, defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import {
+  defineExecSource,
+  defineScriptSource,
+  type ExecSource,
+} from '../../../tables/core/source-definitions.ts'
 
 const COUNTER_INTERVAL_MS = 5000
 
@@ -13,9 +17,10 @@ export const qdiscSource = defineExecSource(['tc', '-s', 'qdisc', 'show'], {
 })
 
 /** Prints the filters of each configured qdisc, after a line `on <interface> <direction or parent>`. */
-export const tcFilterSource = defineScriptSource(
-  'tc filters',
-  `command -v tc >/dev/null || exit 127
+export const tcFilterSource: ExecSource = {
+  ...defineScriptSource(
+    'tc filters',
+    `command -v tc >/dev/null || exit 127
 show() { echo "on $*" && tc filter show dev "$@" 2>/dev/null || :; }
 tc qdisc show | while read -r _ kind handle _ port _; do
   case $kind/$handle in
@@ -25,8 +30,10 @@ tc qdisc show | while read -r _ kind handle _ port _; do
   *) show "$port" parent "$handle" ;;
   esac
 done`,
-  { triggers: ['tc'], isEventDriven: true },
-)
+    { triggers: ['tc'], isEventDriven: true },
+  ),
+  subject: 'qdisc',
+}
 
 export interface Qdisc {
   readonly kind: string

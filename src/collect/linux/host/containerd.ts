@@ -1,4 +1,8 @@
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../../tables/core/source-definitions.ts'
+import {
+  defineScriptSource,
+  type ExecSource,
+  POLL_EVERY_OTHER_CYCLE,
+} from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { containerdTable } from '../../../tables/host/containerd.ts'
 import { unexpectedOutputError } from '../core/json.ts'
@@ -10,9 +14,10 @@ import { parseEachEntry } from '../core/skipped-entries.ts'
  * the Docker tables cover in more detail. Containers outlive a stopped containerd, so that case is a failure
  * and not an empty table.
  */
-const source = defineScriptSource(
-  'containerd',
-  `command -v ctr >/dev/null || exit 127
+const source: ExecSource = {
+  ...defineScriptSource(
+    'containerd',
+    `command -v ctr >/dev/null || exit 127
 if [ ! -S /run/containerd/containerd.sock ]; then
   for task in /run/containerd/io.containerd.runtime.v2.task/*/*; do
     [ -e "$task" ] && echo 'containerd is stopped, but its containers may still be running' >&2 && exit 1
@@ -25,8 +30,10 @@ for namespace in $namespaces; do
   echo "# $namespace"
   ctr --namespace "$namespace" containers list && ctr --namespace "$namespace" tasks list || exit
 done`,
-  POLL_EVERY_OTHER_CYCLE,
-)
+    POLL_EVERY_OTHER_CYCLE,
+  ),
+  subject: 'containerd',
+}
 
 export const linuxContainerdTable = defineLinuxTable(containerdTable, {
   sources: [source],

@@ -1,6 +1,7 @@
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import {
   defineScriptSource,
+  type ExecSource,
   type JsonObject,
   POLL_EVERY_OTHER_CYCLE,
 } from '../../../tables/core/source-definitions.ts'
@@ -16,13 +17,16 @@ import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interf
  * bridges that mstpd manages (`stp_state` 2) are queried, because any other, such as docker0, makes mstpctl
  * fail. An error counts only if such a bridge exists.
  */
-const mstpSource = defineScriptSource(
-  'mstpctl',
-  `command -v mstpctl >/dev/null || exit 0
+const mstpSource: ExecSource = {
+  ...defineScriptSource(
+    'mstpctl',
+    `command -v mstpctl >/dev/null || exit 127
 left=$(grep -lsx 2 /sys/class/net/*/bridge/stp_state | cut -d/ -f5)
 mstpctl -f json showbridge $left || [ -z "$left" ]`,
-  { ...POLL_EVERY_OTHER_CYCLE, triggers: ['link'] },
-)
+    { ...POLL_EVERY_OTHER_CYCLE, triggers: ['link'] },
+  ),
+  subject: 'mstpd',
+}
 
 export const linuxStpTable = defineLinuxTable(stpTable, {
   sources: [interfaceSource, mstpSource],

@@ -1,14 +1,17 @@
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 
 /** Lists the VLAN-to-VNI map of single VXLAN devices. A system that lacks the command has none. */
-export const vlanTunnelSource = defineScriptSource(
-  'vlan tunnels',
-  `command -v bridge >/dev/null || exit 0
+export const vlanTunnelSource: ExecSource = {
+  ...defineScriptSource(
+    'vlan tunnels',
+    `command -v bridge >/dev/null || exit 0
 bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
-  { triggers: ['link'], isEventDriven: true },
-)
+    { triggers: ['link'], isEventDriven: true },
+  ),
+  subject: 'vxlan',
+}
 
 /** Maps consecutive VLANs, starting at `vlan`, to consecutive VNIs, starting at `vni`. */
 export interface VlanVniRange {

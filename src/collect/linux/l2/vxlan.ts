@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { vxlanTable } from '../../../tables/l2/vxlan.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
@@ -22,17 +22,20 @@ const LISTED_MARK = 'listed'
  * Prints the flood lists (all-zero FDB entries), then the VNIs of devices that carry several. This dumps the
  * whole FDB, so other FDB changes do not trigger it, and it exits early if the host has no VXLAN device.
  */
-const floodSource = defineScriptSource(
-  'flood lists',
-  `for port in /sys/class/net/*/uevent; do
+const floodSource: ExecSource = {
+  ...defineScriptSource(
+    'flood lists',
+    `for port in /sys/class/net/*/uevent; do
   read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
 done
 [ "$type" = DEVTYPE=vxlan ] && command -v bridge >/dev/null || exit 0
 echo ${LISTED_MARK}
 { bridge fdb show || echo failed; } | grep -E '^(00:00:00:00:00:00 |failed)'
 bridge -j vni show 2>/dev/null || :`,
-  { triggers: ['flood'] },
-)
+    { triggers: ['flood'] },
+  ),
+  subject: 'vxlan',
+}
 
 export const linuxVxlanTable = defineLinuxTable(vxlanTable, {
   sources: [interfaceSource, bridgeVlanSource, vlanTunnelSource, floodSource],

@@ -33,6 +33,7 @@ done`,
       repeatAfterMs: ({ length }) => (length > 0 && length < MAX_FAST_POLL_CHARS ? POLL_MS : undefined),
     },
   ),
+  subject: 'wireguard',
   requiresProgram: 'wg',
 }
 

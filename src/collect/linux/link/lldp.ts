@@ -1,6 +1,7 @@
 import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   defineScriptSource,
+  type ExecSource,
   type JsonObject,
   POLL_EVERY_OTHER_CYCLE,
 } from '../../../tables/core/source-definitions.ts'
@@ -15,22 +16,25 @@ import { parseEachEntry } from '../core/skipped-entries.ts'
  * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
  * prints plain text, so the script falls back to `json`.
  */
-const source = defineScriptSource(
-  'lldpcli',
-  `command -v lldpcli >/dev/null || exit 127
+const source: ExecSource = {
+  ...defineScriptSource(
+    'lldpcli',
+    `command -v lldpcli >/dev/null || exit 127
 out=$(lldpcli -f json0 show neighbors) || exit
 case $out in
   *'{'*) printf '%s\\n' "$out" ;;
   *) exec lldpcli -f json show neighbors ;;
 esac`,
-  {
-    ...POLL_EVERY_OTHER_CYCLE,
-    // lldpd waits one second before it acts on a link change.
-    dependsOn: { table: 'link', ms: 1100 },
-    // A neighbor appears with its first advertisement, which can be long after the link comes up.
-    watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
-  },
-)
+    {
+      ...POLL_EVERY_OTHER_CYCLE,
+      // lldpd waits one second before it acts on a link change.
+      dependsOn: { table: 'link', ms: 1100 },
+      // A neighbor appears with its first advertisement, which can be long after the link comes up.
+      watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
+    },
+  ),
+  subject: 'lldpd',
+}
 const LABEL = 'lldpcli -f json0 show neighbors'
 
 export const linuxLldpTable = defineLinuxTable(lldpTable, {

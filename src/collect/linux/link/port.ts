@@ -1,5 +1,5 @@
 import { dropFillerText } from '../../../tables/core/placeholders.ts'
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { formatSpeed, physicalPortTable } from '../../../tables/link/port.ts'
 import { unexpectedOutputError } from '../core/json.ts'
@@ -24,15 +24,18 @@ export const IS_PORT_FUNCTION = `is_port() {
  * Lists the ports. Carrier and speed are unreadable while a port is admin down, hence
  * `grep -s`; `operstate` is always readable and keeps the port listed.
  */
-const linkSource = defineScriptSource(
-  'ports',
-  `${IS_PORT_FUNCTION}
+const linkSource: ExecSource = {
+  ...defineScriptSource(
+    'ports',
+    `${IS_PORT_FUNCTION}
 cd /sys/class/net || exit 0
 for port in *; do is_port "$port" && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
 [ $# = 0 ] || grep -sH . "$@"
 [ $? -le 2 ]`,
-  { triggers: ['link'], isEventDriven: true },
-)
+    { triggers: ['link'], isEventDriven: true },
+  ),
+  subject: 'port',
+}
 
 /**
  * Runs ethtool twice per port (1 ms of CPU each, plus the module's slow bus), so only once a minute. Link
@@ -40,9 +43,10 @@ for port in *; do is_port "$port" && set -- "$@" "$port/operstate" "$port/carrie
  * cage (no response) from a port without a cage (not supported). The agent takes the optics sample from
  * the measurements in the output.
  */
-export const moduleSource = defineScriptSource(
-  'modules',
-  `command -v ethtool >/dev/null || exit 0
+export const moduleSource: ExecSource = {
+  ...defineScriptSource(
+    'modules',
+    `command -v ethtool >/dev/null || exit 127
 ${IS_PORT_FUNCTION}
 cd /sys/class/net || exit 0
 for port in *; do
@@ -52,8 +56,10 @@ for port in *; do
   ethtool -m "$port" 2>&1 | grep -E '^\\s*(Identifier|Connector|Transceiver type|Length .*|Vendor name|Vendor PN|Vendor SN)\\s*:|: -?[0-9.]+ (mW|mA|V|degrees)|rror:|annot|not supported'
 done
 :`,
-  { pollEvery: 4 },
-)
+    { pollEvery: 4 },
+  ),
+  subject: 'port',
+}
 
 export const linuxPortTable = defineLinuxTable(physicalPortTable, {
   sources: [linkSource, moduleSource],

@@ -33,6 +33,7 @@ timeout 5 $enter sh -c "$dump" sh "$@"
       repeatAfterMs: (output) => (output.includes('"expired"') ? LACP_SHORT_TIMEOUT_MS : undefined),
     },
   ),
+  subject: 'team',
   requiresProgram: 'teamdctl',
   isOptional: true,
 }

@@ -1,4 +1,4 @@
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 
 /** Bounds the cost on a router with a full Internet table. */
 const MAX_ROUTE_LINES = 100_000
@@ -9,9 +9,10 @@ const MAX_ROUTE_LINES = 100_000
  * witness: when zebra loses a router MAC, it forgets the VTEP as well. A second pass rules out a route that
  * was added between the dumps.
  */
-export const unresolvedNexthopSource = defineScriptSource(
-  'router MACs',
-  `for port in /sys/class/net/*/uevent; do
+export const unresolvedNexthopSource: ExecSource = {
+  ...defineScriptSource(
+    'router MACs',
+    `for port in /sys/class/net/*/uevent; do
   read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
 done
 [ "$type" = DEVTYPE=vxlan ] || exit 0
@@ -25,7 +26,9 @@ list() {
 }
 first=$(list)
 [ -z "$first" ] || list | grep -Fx -e "$first" || :`,
-)
+  ),
+  subject: 'vxlan',
+}
 
 /** Returns the VTEPs without a router MAC, by SVI. IPv6 routes name a VTEP by its IPv4-mapped address. */
 export function parseUnresolvedNexthops(output: string): ReadonlyMap<string, ReadonlySet<string>> {

@@ -5,6 +5,7 @@ import { EvaluationContext } from '../../evaluate/context.ts'
 import { Deadline } from '../../evaluate/deadline.ts'
 import { isAtHost } from '../../evaluate/expectation.ts'
 import type { LagDetector } from '../../forwarding/lag-detector.ts'
+import { explainUnseenRules } from '../../forwarding/node-settings.ts'
 import { getTransport } from '../../forwarding/packet.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../../graph/elements.ts'
@@ -66,6 +67,7 @@ export class RuleEvaluator {
     this.packets = new PacketSampler(snapshot, paths)
     this.hasFilters =
       snapshot.polledHostnames.length > 0 ||
+      snapshot.hostnames.some((hostname) => explainUnseenRules(snapshot, hostname)) ||
       snapshot.allRows(rulesetTable).length > 0 ||
       snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
   }

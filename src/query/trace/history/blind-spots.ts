@@ -192,6 +192,7 @@ export class BlindSpots {
       info: {
         ...PLACEHOLDER_AGENT_STATUS.info,
         ...(info.protocol !== undefined && { protocol: info.protocol }),
+        ...(info.unseen && { unseen: info.unseen }),
         ...(info.notProvided && { notProvided: info.notProvided }),
         // The blind spots say when a device did not answer.
         ...(info.device && {

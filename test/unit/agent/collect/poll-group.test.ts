@@ -103,6 +103,19 @@ it('starts no script whose program is not installed', async () => {
   expect(await readTableSource(source, 60_000, new AbortController().signal)).toEqual({ kind: 'absent' })
 })
 
+it('does not report a program as removed that it first needs, and misses, later', async () => {
+  let isNeeded = false
+  const source: ExecSource = { kind: 'exec', argv: ['netq-no-such'], triggers: [], isNeeded: () => isNeeded }
+  const onRows = vi.fn()
+  const { group, health } = createPollGroup({ ...sampleTable('link', []), sources: [source] }, { onRows })
+  group.pollAll()
+  await expect.poll(() => onRows.mock.calls.length).toBe(1)
+  isNeeded = true
+  group.pollAll()
+  await expect.poll(() => onRows.mock.calls.length).toBe(2)
+  expect(health.unreadable).toEqual({})
+})
+
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
   const pid = join(createTempDir(), 'pid')
   const abortController = new AbortController()

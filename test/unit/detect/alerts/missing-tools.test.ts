@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { FPING_NOT_INSTALLED } from '../../../../src/agent/definitions/missing-tools.ts'
 import { monitoringCoverageCheck } from '../../../../src/detect/checks/monitoring-coverage.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
-import { NOW } from '../../../support/query/fake-reader.ts'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { agent, NOW, show } from '../../../support/query/fake-reader.ts'
 
 const failProbes = (why) => ({ unreadable: { probe: { since: NOW, why } } })
 
@@ -23,4 +24,24 @@ test('nodes without fping are one warning, whenever they appear, until the last 
   expect(scenario.pages).toEqual([...pages, expect.stringContaining('leaf01 probe: cannot be read')])
   await scenario.setAgentInfo('leaf01', {}).setAgentInfo('leaf03', {}).run(300)
   expect(scenario.open).toEqual([])
+})
+
+test('a program that a collector lacks is listed by check coverage, and raises no alert', async () => {
+  const unseen = { ruleset: ['nftables'], wireguard: ['wireguard'], port: ['of-a-later-release'] }
+  const scenario = Object.assign(await Scenario.start(), { furtherChecks: [monitoringCoverageCheck] })
+  await scenario.setAgentInfo('leaf01', { unseen }).run(300)
+  expect([scenario.pages, scenario.open]).toEqual([[], []])
+
+  const network = new FakeNetwork()
+  network.agents.set('leaf01', agent('leaf01', {}, { unseen }))
+  const { body, exit } = await show({ question: 'check-coverage', args: {} }, network.reader(), NOW)
+  expect(body).toMatch(
+    /leaf01 .*ruleset .*cannot be read: listing the nftables rules needs the package nftables/,
+  )
+  expect(body).toContain('a program that lists of-a-later-release is missing')
+  expect(exit).toBe(0)
+  const peers = await show({ question: 'wireguard', args: { json: true } }, network.reader(), NOW)
+  expect(peers.body).toContain(
+    'UNREADABLE: data is missing from leaf01: listing the WireGuard peers needs the package wireguard-tools.',
+  )
 })

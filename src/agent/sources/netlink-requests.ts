@@ -1,5 +1,5 @@
 import { readSync, writeSync } from 'node:fs'
-import { createSystemError } from './system-calls.ts'
+import { getSystemErrorMessage, getSystemErrorName } from 'node:util'
 
 /** From the Linux headers. */
 const HEADER_BYTES = 16
@@ -11,13 +11,19 @@ const NLMSG_ERROR = 2
 const NLMSG_DONE = 3
 const NLA_TYPE_MASK = 0x3fff
 const RTM_GETLINK = 18
+const RTM_GETQDISC = 38
 const RTM_GETNSID = 90
+const TCMSG_BYTES = 20
+const TCMSG_HANDLE_OFFSET = 8
 const IFINFOMSG_BYTES = 16
 const IFLA = { name: 3, mtu: 4, link: 5, master: 10, linkInfo: 18, linkNamespace: 37 }
 const IFLA_INFO_KIND = 1
 const NETNSA_NSID = 1
 const NETNSA_FD = 3
 const NFT_MSG_GETTABLE = (10 << 8) | 1
+const IPSET_CMD_LIST = (6 << 8) | 7
+/** An nfgenmsg, IPSET_ATTR_PROTOCOL 6, and IPSET_ATTR_FLAGS with IPSET_FLAG_LIST_SETNAME. */
+const IPSET_NAMES_REQUEST = Buffer.from('02000000' + '0500010006000000' + '0800064000000002', 'hex')
 /** A dump that a change interrupts may lack entries. */
 const MAX_DUMP_ATTEMPTS = 5
 
@@ -66,6 +72,25 @@ export function requestNamespaceId(fd: number, namespaceFd: number): number {
 /** @param fd a netfilter socket */
 export function countNftablesTables(fd: number): number {
   return request(fd, NFT_MSG_GETTABLE, NLM_F_DUMP, Buffer.alloc(4)).length
+}
+
+/** @param fd a netfilter socket */
+export function countIpsets(fd: number): number {
+  return request(fd, IPSET_CMD_LIST, NLM_F_DUMP, IPSET_NAMES_REQUEST).length
+}
+
+/**
+ * Counts the qdiscs other than the kernel's defaults, whose handle is 0.
+ * @param fd an rtnetlink socket
+ */
+export function countConfiguredQdiscs(fd: number): number {
+  const qdiscs = request(fd, RTM_GETQDISC, NLM_F_DUMP, Buffer.alloc(TCMSG_BYTES))
+  return qdiscs.filter((message) => message.readUInt32LE(TCMSG_HANDLE_OFFSET) !== 0).length
+}
+
+export function createSystemError(action: string, errno: number): NodeJS.ErrnoException {
+  const error = new Error(`${action} failed: ${getSystemErrorMessage(-errno)}`)
+  return Object.assign(error, { code: getSystemErrorName(-errno) })
 }
 
 /** Returns the bodies of the replies. The kernel produces them during these calls, so nothing waits. */
