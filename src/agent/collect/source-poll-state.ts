@@ -1,4 +1,5 @@
 import type { SourceSubject, TableSource } from '../../tables/core/source-definitions.ts'
+import { describeUnseenSubject } from '../definitions/missing-tools.ts'
 import type { SourceReadResult } from '../sources/exec.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 
@@ -44,6 +45,10 @@ export class SourcePollState {
     return this.due !== undefined
   }
 
+  private get subject(): SourceSubject | undefined {
+    return this.source.kind === 'exec' ? this.source.subject : undefined
+  }
+
   private get isOptional(): boolean {
     return this.source.kind === 'exec' && this.source.isOptional === true
   }
@@ -73,8 +78,7 @@ export class SourcePollState {
   markDue(delayMs = 0): void {
     const at = performance.now() + delayMs
     // Even without its program, a source must notice that its subject has appeared.
-    const hasSubject = this.source.kind === 'exec' && this.source.subject !== undefined
-    if (this.status !== 'absent' || hasSubject) this.due = { first: this.due?.first ?? at, last: at }
+    if (this.status !== 'absent' || this.subject) this.due = { first: this.due?.first ?? at, last: at }
   }
 
   begin(): void {
@@ -90,6 +94,7 @@ export class SourcePollState {
     this.gap = result.kind === 'output' ? result.gap : undefined
     if (this.gap !== undefined) log.warn(this.gap)
     this.unseen = this.findUnseen(result)
+    if (this.unseen) log.warn(describeUnseenSubject(this.unseen))
     if (this.isOptional && result.kind !== 'output') {
       if (result.kind === 'failed') log.warn(`${result.message}; its data is unknown`)
       this.status = result.kind === 'absent' ? 'absent' : 'read'
@@ -110,7 +115,7 @@ export class SourcePollState {
       if (this.wasInstalled) {
         this.problem = `${program} was removed; if intended, run: netq config restart agent`
         log.warn(`${this.problem}; keeping the previous data`)
-      } else log.warn(`${program} is not installed; its data is not collected`)
+      } else if (!this.subject) log.warn(`${program} is not installed; its data is not collected`)
       return
     }
     if (!('wasSkipped' in result)) this.wasInstalled = true
@@ -133,7 +138,7 @@ export class SourcePollState {
     if (result.kind === 'output') return this.source.findUnseen?.(result.text)
     if (result.kind === 'absent') return result.unseen
     // Any other source that fails makes its table unreadable.
-    return this.isOptional ? this.source.subject : undefined
+    return this.isOptional ? this.subject : undefined
   }
 }
 

@@ -26,6 +26,7 @@ mstpctl -f json showbridge $left || [ -z "$left" ]`,
     { ...POLL_EVERY_OTHER_CYCLE, triggers: ['link'] },
   ),
   subject: 'mstpd',
+  requiresProgram: 'mstpctl',
 }
 
 export const linuxStpTable = defineLinuxTable(stpTable, {

@@ -59,6 +59,7 @@ done
     { pollEvery: 4 },
   ),
   subject: 'port',
+  requiresProgram: 'ethtool',
 }
 
 export const linuxPortTable = defineLinuxTable(physicalPortTable, {

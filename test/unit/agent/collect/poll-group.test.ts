@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { TablePollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import type { RowSink } from '../../../../src/agent/pipeline-interfaces.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
+import * as subjects from '../../../../src/agent/sources/subjects.ts'
 import { parseJsonObjects } from '../../../../src/collect/linux/core/json.ts'
 import type { LinuxTableDefinition } from '../../../../src/collect/linux/core/linux-table.ts'
 import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
@@ -114,6 +115,29 @@ it('does not report a program as removed that it first needs, and misses, later'
   group.pollAll()
   await expect.poll(() => onRows.mock.calls.length).toBe(2)
   expect(health.unreadable).toEqual({})
+})
+
+it('follows a subject that comes and goes while its program is missing, with a fake kernel', async () => {
+  const kernel = vi.spyOn(subjects, 'mayHaveSubject').mockResolvedValue(false)
+  onTestFinished(() => kernel.mockRestore())
+  const source: ExecSource = {
+    kind: 'exec',
+    argv: ['netq-no-such'],
+    triggers: ['link'],
+    subject: 'wireguard',
+  }
+  const { group, health } = createPollGroup({ ...sampleTable('wireguard', []), sources: [source] }, {})
+  group.pollAll()
+  await expect.poll(() => health.unreadable).toEqual({})
+  for (const [exists, unseen] of [
+    [true, { wireguard: ['wireguard'] }],
+    [false, {}],
+  ] as const) {
+    kernel.mockResolvedValue(exists)
+    group.trigger(new Set(['link']))
+    await expect.poll(() => health.unseen).toEqual(unseen)
+    expect(health.unreadable).toEqual({})
+  }
 })
 
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
