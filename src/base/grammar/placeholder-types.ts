@@ -3,6 +3,7 @@ import { queryableTableTitles } from '../../tables/index.ts'
 import { PROBE_STATES } from '../../tables/l3/probe.ts'
 import { LINK_STATES } from '../../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
+import { isKubeServiceName } from '../text/net/kube-service-name.ts'
 import { LABEL_KEY_PATTERN, LABEL_KEY_RULE, LABEL_VALUE_RULE, parseLabel } from '../text/net/labels.ts'
 import { findSelectorProblem, isNodePattern, splitLinkSelector } from '../text/net/node-selector.ts'
 import {
@@ -214,7 +215,10 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   'packet-size': defineRangeType(28, 65_535),
   'outage-id': { accepts: (word) => /^[a-z\d]{6,7}$/.test(word), expected: 'the ID of an outage' },
   'alert-id': { accepts: (word) => /^\d{1,15}$/.test(word), expected: 'the number of an alert' },
-  target: { accepts: isPlainHostname, expected: 'a hostname' },
+  target: {
+    accepts: (word) => isPlainHostname(word) || isKubeServiceName(word),
+    expected: 'a hostname, or a Kubernetes service such as default/web:http',
+  },
   source: {
     accepts: (word) => parseTypedHostAddress(word) !== undefined || isPlainHostname(word),
     // A container's hostname is 12 hex digits, so only the server can tell it from a MAC address.
@@ -254,7 +258,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   'text-endtime': timeHelp,
   source: { description: 'source hostname, IP address or MAC address', completeFrom: 'hosts' },
   target: {
-    description: 'destination hostname; stands for its loopback or main address',
+    description: 'destination hostname, for its loopback or main address; or a service: default/web:http',
     completeFrom: 'hosts',
   },
   'ip-protocol': {

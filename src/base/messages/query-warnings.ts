@@ -497,6 +497,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `NOTE: only ${f.count} flows are listed, the worst first. To see others, add a name or a hostname.`,
   ),
+  'services-unwatched': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `NOTE: the limit on service paths leaves out ${pluralize(f.count, 'routed service address', 'routed service addresses')}. To watch one, declare it as intent.`,
+  ),
   'loss-suspected': defineMessage(
     { places: safeTextSchema },
     (f) =>

@@ -15,6 +15,8 @@ interface AddressOwner {
   readonly address: string
   readonly hostname: string
   readonly interface: string
+  readonly service?: string
+  readonly role?: string
   readonly site?: string
 }
 
@@ -116,9 +118,9 @@ class AddressAnnotator {
 /** Returns `leaf01:vlan10` or `leaf01:vlan10 and 3 more`, as UTF-8 bytes in a Latin-1 string. */
 function formatOwners([first, ...others]: readonly AddressOwner[]): string {
   if (!first) return ''
-  const name = toPrintable(
-    `${first.site === undefined ? '' : `${first.site}/`}${first.hostname}:${first.interface}`,
-  )
+  const owner = first.service ?? `${first.hostname}:${first.interface}`
+  const lead = first.role === 'endpoint' ? 'endpoint of ' : ''
+  const name = toPrintable(`${lead}${first.site === undefined ? '' : `${first.site}/`}${owner}`)
   return Buffer.from(others.length > 0 ? `${name} and ${others.length} more` : name).toString('latin1')
 }
 

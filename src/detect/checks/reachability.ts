@@ -19,6 +19,7 @@ import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 import { createIntentTest, unreadIntentTest } from '../flows/intent-rules.ts'
+import { kubernetesServicesTest } from '../flows/kubernetes-services.ts'
 import { learnedFlowsTest } from '../flows/learned-flows.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
@@ -61,6 +62,7 @@ export const reachabilityCheck: CheckDefinition = {
     largePacketsTest,
     lossyLinksTest,
     limitsTest,
+    kubernetesServicesTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)

@@ -24,6 +24,7 @@ export const FLOW_STATES = [
   'lost',
   'lost outside',
   'not listening',
+  'no endpoints',
   'unknown',
   'unverified',
   'gone',
@@ -84,11 +85,16 @@ export function classifyFlow(
 ): Pick<FlowStatus, 'state' | 'reason'> {
   const { exit, probes = [], refuted = [] } = evaluated
   const problem = findWorst(evaluated)
+  const isService = evaluated.learned?.kind === 'kube'
+  if (isService && evaluated.destinations.length === 0)
+    return { state: 'no endpoints', reason: 'no pod is ready, which raises no alert' }
+  if (isService && evaluated.rule.since === undefined && problem?.verdict === 'failed')
+    return { state: 'dropped', reason: `${problem.reason}; it is not in the baseline, so it raises no alert` }
   if (problem?.verdict === 'failed') {
     const state = { refused: 'not listening', down: exit ? 'lost outside' : 'lost', none: 'dropped' } as const
     return { state: state[problem.probe ?? 'none'], reason: problem.reason }
   }
-  if (evaluated.learned && evaluated.pairs === 0)
+  if (evaluated.learned && !isService && evaluated.pairs === 0)
     return { state: 'gone', reason: 'its server or its clients have left' }
   const unknown =
     explainIncomplete(evaluated) ??

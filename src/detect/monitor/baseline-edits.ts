@@ -24,7 +24,9 @@ import { hasOldAgent } from '../check-engine/old-agents.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import type { BaselineEdit, BaselineEditReply } from '../definitions/baseline.ts'
 import { observeFlows } from '../flows/flow-observer.ts'
+import { kubernetesServicesTest } from '../flows/kubernetes-services.ts'
 import { learnedFlowsTest } from '../flows/learned-flows.ts'
+import { observeServices } from '../flows/service-flows.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { evaluatePairs, forwardingTest } from '../reachability/forwarding-paths.ts'
 import { largePacketsTest, observeLargePackets } from '../reachability/large-packets.ts'
@@ -46,6 +48,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   observeLargePackets(snapshot, observations)
   observeRedundancy(snapshot, observations)
   observeFlows(snapshot, baseline, observations)
+  mislearned.push(...observeServices(snapshot, observations))
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
@@ -97,7 +100,14 @@ export function planAcceptance(
   isChosen: LossSelector,
   otherTests: readonly CheckTest[],
 ): BaselineEditReply {
-  const tests = [forwardingTest, expectedRoutesTest, learnedFlowsTest, largePacketsTest, ...otherTests]
+  const tests = [
+    forwardingTest,
+    expectedRoutesTest,
+    learnedFlowsTest,
+    largePacketsTest,
+    kubernetesServicesTest,
+    ...otherTests,
+  ]
   const chosen = tests.flatMap((test) => {
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>

@@ -6,6 +6,7 @@ import type { Endpoints, FlowEndpoint, HostEndpoint } from '../../network/graph/
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
+import { isPodBridge } from '../../tables/link/host-bridges.ts'
 import { recallGatewayHops } from './gateway-hops.ts'
 import type { PairContext } from './pair-context.ts'
 
@@ -28,13 +29,14 @@ const listLoopbackOwners = memoizeByIdentity(({ routers }: Endpoints): ReadonlyS
   return new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`))
 })
 
-/** False for a management port, and for the links of a router that has a loopback. */
+/** False for a management port, a bridge for pods, and the links of a router that has a loopback. */
 export function standsForNode(
   { endpoints }: GatewayContext,
   host: HostEndpoint & Partial<AttachedHost>,
 ): boolean {
   const isManagement = isManagementPort(host.interface) && host.tenant === undefined
-  return !isManagement && !listLoopbackOwners(endpoints).has(`${host.hostname} ${host.subnet.version}`)
+  if (isManagement || isPodBridge(host.interface)) return false
+  return !listLoopbackOwners(endpoints).has(`${host.hostname} ${host.subnet.version}`)
 }
 
 /**

@@ -114,13 +114,14 @@ export function expectFlow(
 
 function toFlowTarget(
   context: ImpactContext,
-  { ip, owner, host, repliers }: RuleDestination,
+  { ip, owner, host, repliers, service }: RuleDestination,
   servers: RuleSenders,
 ): ImpactTarget {
   const { network, failure } = context
   const server = owner ?? host
   if (!server) {
-    const ports = network.findPortsByIp(ip).map((port) => ({ ...port, vrf: '', ip }))
+    const holders = service?.announcers.map((hostname) => ({ hostname })) ?? network.findPortsByIp(ip)
+    const ports = holders.map((holder) => ({ ...holder, vrf: '', ip }))
     const ends = ports.length > 0 ? ports : [{ hostname: OUTSIDE, vrf: '', ip }]
     return { ip, owners: ends.map(getEndpointName), repliers: [], ends, isDetached: false }
   }

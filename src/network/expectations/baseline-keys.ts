@@ -47,6 +47,15 @@ type DestinationFields =
   | { readonly kind: 'flow'; readonly vrf: string; readonly ip: string; readonly port: number }
   /** A TCP port that clients from outside use. The source is the node itself. */
   | { readonly kind: 'service'; readonly vrf: string; readonly ip: string; readonly port: number }
+  /** An address of a Kubernetes service. A source is a node outside its cluster. */
+  | {
+      readonly kind: 'kube'
+      readonly vrf: string
+      readonly ip: string
+      readonly protocol: 'tcp' | 'udp'
+      readonly port: number
+      readonly service: string
+    }
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
@@ -112,6 +121,8 @@ function formatName(fields: Fields): string {
     case 'flow':
     case 'service':
       return `${fields.vrf} ${fields.ip} ${fields.port}`
+    case 'kube':
+      return `${fields.vrf} ${fields.ip} ${fields.protocol} ${fields.port} ${fields.service}`
     case 'client':
       return `${fields.hostname} ${fields.ip}`
     case 'gap':
@@ -174,6 +185,11 @@ export type FlowKey = DestinationKey<'flow' | 'service'>
 export const toFlowKey = (kind: FlowKey['kind'], vrf: string, ip: string, port: number): FlowKey =>
   intern({ kind, vrf, ip, port })
 
+export type KubeKey = DestinationKey<'kube'>
+
+export const toKubeKey = (fields: Omit<KubeKey, 'kind' | 'name' | 'text'>): KubeKey =>
+  intern({ kind: 'kube', ...fields })
+
 export const toClientSource = (hostname: string, ip: string): PlainSource =>
   intern({ kind: 'client', hostname, ip })
 
@@ -231,6 +247,14 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'clamp' && words.length > 1) return toClampKey(first, words.slice(1).join(' '))
   if ((kind === 'flow' || kind === 'service') && words.length === 3 && parsePrefix(second))
     return toFlowKey(kind, first, second, Number(last))
+  const [, , protocol, port] = words
+  if (
+    kind === 'kube' &&
+    words.length === 5 &&
+    parsePrefix(second) &&
+    (protocol === 'tcp' || protocol === 'udp')
+  )
+    return toKubeKey({ vrf: first, ip: second, protocol, port: Number(port), service: last })
   if (kind === 'table' && (last === '4' || last === '6'))
     return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined

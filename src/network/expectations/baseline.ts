@@ -33,7 +33,7 @@ export interface Expectation {
    * `service`, the address that clients use.
    */
   readonly address?: string | undefined
-  /** When a `flow` or a `service` was learned, in epoch milliseconds. */
+  /** When a `flow`, a `service` or a `kube` address was learned, in epoch milliseconds. */
   readonly since?: number | undefined
   /** The size of a `table`. */
   readonly size?: TableSize | undefined
@@ -96,6 +96,7 @@ const rowSchema = z.object({
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
   flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
+  kubernetes: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
   accepted: z.array(z.tuple([z.string(), z.number()])).default([]),
 })
 const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
@@ -110,6 +111,7 @@ const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   gateway: 'agentless',
   flow: 'flows',
   service: 'flows',
+  kube: 'kubernetes',
 }
 const revisionSchema = z.object({
   version: z.number(),
@@ -357,6 +359,7 @@ const RANK_BY_KIND: Readonly<Record<DestinationKind, number>> = {
   mtu: 7,
   clamp: 7,
   redundancy: 7,
+  kube: 8,
   service: 8,
   flow: 8,
 }
@@ -412,7 +415,7 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
   }
   const plain = [row.destinations, row.redundancy, row.announcements, row.addresses, row.mtus].flat()
   const entries = plain.map(([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const)
-  const flows = row.flows.map(
+  const flows = [...row.flows, ...row.kubernetes].map(
     ([key, since, ...stored]) => [parseStoredKey(key), { ...parsePlace(stored), since }] as const,
   )
   const tables = row.tables.map(

@@ -2,6 +2,7 @@ import { isInSubnet, isLinkLocal } from '../../base/text/net/ip.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { isPodBridge } from '../../tables/link/host-bridges.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
@@ -96,6 +97,7 @@ function isHostEntry(small: NetworkState, network: ForwardingView, hostname: str
   const name = String(row.interface)
   if (row.remote === true || isLinkLocal(ip) || isManagementPort(name) || network.mayOwnAddress(ip))
     return false
+  if (isPodBridge(name)) return false
   // A virtual gateway may have a /32 address on top of its SVI.
   const { type, parent } = small.findLink(hostname, name) ?? {}
   return [name, ...(type === 'macvlan' ? [String(parent)] : [])]

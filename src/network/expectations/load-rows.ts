@@ -1,6 +1,7 @@
 import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { memoizeText } from '../../base/text/text-cache.ts'
 import { macTable } from '../../tables/l2/mac.ts'
+import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseRouteKey, parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
@@ -11,6 +12,7 @@ import { findEndpoints, findSubnetOwners } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import { BridgedMacLister, NextHopLister } from '../graph/next-hop-terms.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
+import type { RowSelection } from '../state/held-table.ts'
 import type { RowSelector } from '../state/network-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
@@ -18,10 +20,13 @@ import { RouteOverflow } from '../state/route-overflow.ts'
 import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
 import { addBaseline, Baseline } from './baseline.ts'
 import { HostCensus } from './host-census.ts'
+import { findClusters } from './kubernetes/clusters.ts'
 import { listFlowAddresses } from './socket-usage.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
+
+const ALL_ROWS: RowSelection = { terms: [], createFilter: () => () => true }
 
 const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.test(key)
 
@@ -82,8 +87,9 @@ async function loadSelection(
   { loadRows, readBaseline }: RowSelector,
   { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
 ): Promise<NetworkState> {
-  const small = addBaseline(withoutBaseline, await readBaseline())
-  const { hostnames } = small
+  const { hostnames } = withoutBaseline
+  const withServices = await loadRows(withoutBaseline, kubeServiceTable, hostnames, ALL_ROWS)
+  const small = addBaseline(withServices, await readBaseline())
   const endpoints = findEndpoints(small)
   const baseline = Baseline.of(small.baseline)
   const remembered = baseline.edges.hosts
@@ -95,6 +101,7 @@ async function loadSelection(
     ...Object.values(INTERNET_ADDRESSES),
     ...listTunnelEndpoints(small),
     ...listFlowAddresses(small, baseline),
+    ...listServiceAddresses(small, baseline),
     ...extraIps,
   ]
   const prefixes = [
@@ -159,6 +166,16 @@ const listPinnedLinkLocals = (snapshot: NetworkState): string[] =>
     .flatMap(({ row }) =>
       String(row.ipAddress).startsWith('fe80:') ? `${row.ipAddress} ${row.interface}` : [],
     )
+
+/** A route to a cluster IP or to a pod is seldom needed, and then it is for a learned address. */
+function listServiceAddresses(snapshot: NetworkState, baseline: Baseline): string[] {
+  const learned = new Set(baseline.list('kube').map(([{ service }]) => service))
+  return findClusters(snapshot.unobserved).services.flatMap(({ name, addresses, endpoints }) =>
+    learned.has(name)
+      ? [...addresses.map(({ ip }) => ip), ...endpoints]
+      : addresses.flatMap(({ ip, isExternal }) => (isExternal ? ip : [])),
+  )
+}
 
 function listTunnelEndpoints(snapshot: NetworkState): string[] {
   const rows = [...snapshot.allRows(tunnelTable), ...snapshot.allRows(wireguardTable)]

@@ -18,6 +18,7 @@ import {
   toRouteKey,
 } from './baseline-keys.ts'
 import { isAbandoned } from './baseline-learner.ts'
+import { isIdlePodPrefix } from './kubernetes/workload-prefixes.ts'
 import { createPrefixFateLookup, type PrefixFate } from './prefix-fates.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
 import { toBareAddress } from './routing-ports.ts'
@@ -63,6 +64,7 @@ export function compareExpectedRoutes(
     )
     const route = { key, vrf, prefix, ...expected, missing: new Map() }
     if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
+    if (isIdlePodPrefix(snapshot, prefix, route.origins)) return route
     const loopbacks = listLoopbackAddresses(snapshot, paths, route)
     const parts = loopbacks ?? listAggregateParts(route, paths, baseline)
     if (isSwitchedOff(snapshot, route, parts, baseline)) return route

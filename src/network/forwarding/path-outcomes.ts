@@ -137,6 +137,19 @@ export const dropReasons = defineCatalog({
     { hostname: safeNameSchema, ip: safeNameSchema, owner: safeNameSchema },
     (f) => `${f.hostname} takes the packets for ${f.ip} itself, so they do not get to ${f.owner}`,
   ),
+  'service-unserved': defineMessage(
+    { hostname: safeNameSchema, ip: safeNameSchema },
+    (f) => `${f.hostname} receives the packets for ${f.ip}, and no rule sends them to an endpoint`,
+  ),
+  'service-outdated': defineMessage(
+    { hostname: safeNameSchema, ip: safeNameSchema },
+    (f) =>
+      `${f.hostname} has outdated rules, and sends the packets to ${f.ip}, which is no longer an endpoint`,
+  ),
+  'service-unrouted': defineMessage(
+    { hostname: safeNameSchema, ip: safeNameSchema },
+    (f) => `${f.hostname} has only its default route for the service address ${f.ip}`,
+  ),
   untranslated: defineMessage(
     port,
     (f) =>
@@ -350,6 +363,10 @@ export const untraceableReasons = defineCatalog({
   'probes-fail': defineMessage(
     { source: safeNameSchema, target: safeNameSchema },
     (f) => `the forwarding tables deliver the packet, but probes from ${f.source} to ${f.target} are lost`,
+  ),
+  'no-service': defineMessage(
+    { name: safeNameSchema },
+    (f) => `no node with current data has an address for ${f.name}; netq show kube-services lists the names`,
   ),
   'no-target': defineMessage(
     router,

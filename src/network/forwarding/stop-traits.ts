@@ -77,6 +77,9 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   'ttl-expired': {},
   'wrong-receiver': {},
   untranslated: {},
+  'service-unserved': {},
+  'service-outdated': {},
+  'service-unrouted': { lacksRoute: true },
   'port-state': {},
   'ports-isolated': { mayIsolate: true },
   'port-locked': {},
@@ -133,6 +136,7 @@ const UNKNOWN_TRAITS: Readonly<Record<UntraceableReason['code'], UnknownTraits>>
   'source-ambiguous': {},
   'probes-fail': {},
   'no-target': {},
+  'no-service': {},
 }
 
 const TRAITS_BY_CODE: Readonly<Record<string, StopTraits>> = { ...DROP_TRAITS, ...UNKNOWN_TRAITS }

@@ -57,6 +57,7 @@ const KIND_TITLES = {
   clamp: 'MSS clamp',
   flow: 'flow',
   service: 'flow from outside',
+  kube: 'Kubernetes service',
 } as const
 
 const SCHEMA = {
@@ -156,6 +157,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
 }
 
 function nameDestination(key: DestinationKey): string {
+  if (key.kind === 'kube') return `${key.service} ${formatEndpoint(key.ip, key.port)}`
   if ('port' in key) return formatEndpoint(key.ip, key.port)
   return 'prefix' in key ? key.prefix : key.kind === 'endpoint' || key.kind === 'address' ? key.ip : key.name
 }

@@ -4,6 +4,7 @@ import { toPrintable } from '../../base/text/format/table.ts'
 import { isFlapping } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { planRules } from '../../detect/flows/intent-rules.ts'
 import { planLearnedFlows } from '../../detect/flows/learned-flows.ts'
+import { planServiceFlows } from '../../detect/flows/service-flows.ts'
 import { assessCapacity, type PortLoad } from '../../network/analysis/capacity.ts'
 import type { ImpactFinding } from '../../network/analysis/failure.ts'
 import { assessImpact, type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
@@ -79,7 +80,11 @@ async function assessPaths(
     const failure = resolveFailure(snapshot, selection)
     const onPair = createPairListener()
     if (Array.isArray(failure)) return summarizeImpact(failure)
-    const flows = [...planRules(snapshot, rules), ...planLearnedFlows(snapshot)]
+    const flows = [
+      ...planRules(snapshot, rules),
+      ...planLearnedFlows(snapshot),
+      ...planServiceFlows(snapshot),
+    ]
     const paths = findPaths(snapshot)
     const steps = assessImpact(snapshot, failure, onPair, alerts.length > 0, flows)
     for (const { revision } = paths; paths.revision === revision; ) {

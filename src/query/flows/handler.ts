@@ -7,9 +7,11 @@ import { classifyFlow, describeFlow, FLOW_STATES, type FlowStatus } from '../../
 import { evaluateRules } from '../../detect/flows/intent-rules.ts'
 import { evaluateLearnedFlows } from '../../detect/flows/learned-flows.ts'
 import type { ProbedRule } from '../../detect/flows/probe-verdicts.ts'
+import { evaluateServiceFlows } from '../../detect/flows/service-flows.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type { RulePlan } from '../../network/expectations/intent/rule-plan.ts'
+import { createServicePlanner } from '../../network/expectations/kubernetes/service-plans.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { FLOW_ORIGINS, formatService } from '../../settings/intent/schema.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
@@ -93,8 +95,13 @@ export const flowsHandler = defineQuery(builtinQueries.flows, SCHEMA, async (par
     params.hostname === undefined ||
     [...flow.sources, ...flow.destinations.flatMap(({ owner, host }) => owner ?? host ?? [])].some(
       ({ hostname }) => selected.has(hostname),
-    )
-  const all: ProbedRule[] = [...evaluateRules(snapshot, rules), ...evaluateLearnedFlows(snapshot)]
+    ) ||
+    flow.destinations.some(({ service }) => service?.announcers.some((name) => selected.has(name)))
+  const all: ProbedRule[] = [
+    ...evaluateRules(snapshot, rules),
+    ...evaluateLearnedFlows(snapshot),
+    ...evaluateServiceFlows(snapshot),
+  ]
   const flows = all.filter((one) => one.rule.kind === 'reach' && isNamed(one.rule.name) && isOnSelected(one))
   const rank = ({ state }: Pick<FlowStatus, 'state'>) => FLOW_STATES.indexOf(state)
   const records = flows
@@ -104,9 +111,11 @@ export const flowsHandler = defineQuery(builtinQueries.flows, SCHEMA, async (par
     .map(({ flow }) => toRecord(flow, describeFlow(snapshot, flow), meter, range.to === at))
     .sort((a, b) => rank(a) - rank(b) || naturalCompare(a.name, b.name))
   const isTruncated = params.args.count !== true && flows.length > records.length
+  const unwatched = createServicePlanner(snapshot)?.unwatched.length ?? 0
   const warnings = [
     ...hostWarnings,
     ...listFlowWarnings(snapshot),
+    ...(unwatched > 0 ? [queryWarnings.create('services-unwatched', { count: unwatched })] : []),
     ...(Baseline.of(snapshot.baseline).isFull ? [queryWarnings.create('baseline-full')] : []),
     ...(all.length === 0 ? [queryWarnings.create('no-flows')] : []),
     ...(health.areProbesOff && flows.some(({ rule }) => rule.probe)
@@ -123,14 +132,21 @@ export const flowsHandler = defineQuery(builtinQueries.flows, SCHEMA, async (par
   return renderResultTable(table, params, warnings, { health, at })
 })
 
+function getOrigin({ rule, learned }: RulePlan): (typeof FLOW_ORIGINS)[number] {
+  if (learned) return learned.kind === 'kube' ? 'kubernetes' : 'learned'
+  return rule.trace ? 'trace' : 'intent'
+}
+
 function toRecord(flow: ProbedRule, status: FlowStatus, meter: AvailabilityMeter, endsNow: boolean) {
-  const { rule, learned, probes = [] } = flow
+  const { rule, probes = [] } = flow
   const isBroken = endsNow && ['dropped', 'lost', 'lost outside', 'unknown'].includes(status.state)
   const nodes = new Set([...listEnds(flow), ...status.path])
-  const { outageIds, downMs, unknownMs, ratio } = meter.measure(rule, nodes, isBroken)
+  // No outage is recorded for a service address until it is learned.
+  const measured = flow.learned?.kind === 'kube' ? { since: Infinity, ...rule } : rule
+  const { outageIds, downMs, unknownMs, ratio } = meter.measure(measured, nodes, isBroken)
   return {
     name: rule.name,
-    origin: learned ? 'learned' : rule.trace ? 'trace' : 'intent',
+    origin: getOrigin(flow),
     from: rule.sources,
     to: rule.targets,
     service: formatService(rule),

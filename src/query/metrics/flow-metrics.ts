@@ -52,6 +52,13 @@ export function listFlowItems(
     ...listLearnedFlows(baseline).map(
       ([key]) => ({ name: nameLearnedFlow(key), origin: 'learned', service: `tcp/${key.port}` }) as const,
     ),
+    // The addresses of a service share its name.
+    ...Map.groupBy(baseline.list('kube'), ([key]) => key.service)
+      .entries()
+      .map(([name, [first]]) => {
+        const [{ protocol, port }] = first!
+        return { name, origin: 'kubernetes', service: `${protocol}/${port}` } as const
+      }),
   ]
   return flows.map((flow) => ({
     ...flow,

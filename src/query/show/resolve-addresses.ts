@@ -1,5 +1,6 @@
 import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { parsePrefix } from '../../base/text/net/ip.ts'
 import { parseTypedHostAddress } from '../../base/text/net/typed-address.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
@@ -9,18 +10,25 @@ import { linkTable } from '../../tables/link/link.ts'
 import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
-import { stringSchema } from '../core/json-schema.ts'
+import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { builtinQueries } from '../definitions/specs.ts'
+import { findServiceNames, type ServiceName } from './service-names.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
 const RESOLVE_SCHEMA = {
   name: 'owners',
   columns: defineColumns({ address: 'Address', hostname: 'Hostname', interface: 'Interface', vrf: 'VRF' }),
-  fields: Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
+  fields: {
+    ...Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
+    service: { ...stringSchema, description: 'Only for an address that no node has: its Kubernetes service' },
+    role: createEnumSchema('address', 'endpoint'),
+  },
 }
+
+type Owner = Readonly<Record<(typeof OWNER_FIELDS)[number], string>> & Partial<ServiceName>
 
 /**
  * Handles `netq resolve`: finds the owners of addresses. A gateway address can be on several nodes, and a MAC
@@ -42,17 +50,29 @@ export const resolveAddressHandler = defineQuery(
     const candidateRows = vlan === undefined ? vrfRows : vrfRows.filter(createVlanFilter(vlan, links))
     const rowsByAddress = Map.groupBy(candidateRows, getRowAddress)
     const inputs = new Set((getStringArgument(params.args, 'addresses') ?? '').split(','))
-    const owners = [...inputs].flatMap((address) =>
-      (rowsByAddress.get(parseTypedHostAddress(address) ?? address) ?? []).map(({ hostname, row }) => {
+    const normalize = (address: string) => parseTypedHostAddress(address) ?? address
+    const unowned = [...inputs].map(normalize).filter((one) => parsePrefix(one) && !rowsByAddress.has(one))
+    const wanted = new Set(vlan === undefined && matchesVrf('default') ? unowned : [])
+    const services = await findServiceNames(store, hostnames, wanted, missing.record)
+    const owners = [...inputs].flatMap((address): Owner[] => [
+      ...(rowsByAddress.get(normalize(address)) ?? []).map(({ hostname, row }) => {
         return { address, hostname, interface: String(row.interface), vrf: String(row.vrf) }
       }),
-    )
+      ...(services.get(normalize(address)) ?? []).map((name) => {
+        return { address, hostname: '-', interface: '-', vrf: 'default', ...name }
+      }),
+    ])
+    const hasServices = services.size > 0
     const resultTable = {
       name: 'owners',
       count: owners.length,
       isTruncated: missing.isTruncated,
-      headers: toHeaders(RESOLVE_SCHEMA.columns),
-      cells: () => owners.map((owner) => OWNER_FIELDS.map((field) => owner[field])),
+      headers: [...toHeaders(RESOLVE_SCHEMA.columns), ...(hasServices ? ['Service'] : [])],
+      cells: () =>
+        owners.map((owner) => [
+          ...OWNER_FIELDS.map((field) => owner[field]),
+          ...(hasServices ? [formatService(owner)] : []),
+        ]),
       records: () => owners,
     }
     const warnings = [
@@ -64,6 +84,9 @@ export const resolveAddressHandler = defineQuery(
     return renderResultTable(resultTable, params, warnings, { health, at })
   },
 )
+
+const formatService = ({ service = '-', role }: Owner) =>
+  role === 'endpoint' ? `endpoint of ${service}` : service
 
 /** Matches the rows of interfaces that carry the VLAN, and of macvlan gateways on top of those. */
 function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {

@@ -1,12 +1,14 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
+import { isKubeServiceName } from '../../base/text/net/kube-service-name.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/stop-traits.ts'
 import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
+import { selectServiceAddress } from '../../network/forwarding/target-service.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
@@ -36,7 +38,7 @@ export function createTracer(params: QueryParams, wantsReply = isAnyDelivered) {
   const request = parseTraceRequest(params)
   const target = getStringArgument(params.args, 'target')
   return async (network: ForwardingView): Promise<TraceResult[]> => {
-    const resolved = target === undefined ? request : resolveTarget(network, request, target)
+    const resolved = target === undefined ? request : resolveTarget(network, request, params.args)
     const forward = isResult(resolved) ? resolved : await traceForward(network, resolved)
     const isBidirectional = forward !== resolved && wantsReply(forward)
     const directions = isBidirectional ? [forward, await traceReturn(network, forward)] : [forward]
@@ -60,18 +62,26 @@ function parseTraceRequest({ args }: QueryParams): TraceRequest {
 
 const isResult = (value: TraceRequest | TraceResult): value is TraceResult => 'paths' in value
 
-/** Replaces a hostname with one of its addresses, or returns a result that says why there is none. */
+/** Replaces a hostname or a service with an address, or returns a result that says why there is none. */
 function resolveTarget(
   network: ForwardingView,
   request: TraceRequest,
-  target: string,
+  args: QueryArguments,
 ): TraceRequest | TraceResult {
-  const ip = selectTargetAddress(network, target, request.vrf, parsePrefix(request.from)?.version)
-  if (typeof ip === 'string') return { ...request, to: { ip } }
+  const target = getStringArgument(args, 'target')!
+  const found = isKubeServiceName(target)
+    ? selectServiceAddress(network, target, request.from)
+    : selectTargetAddress(network, target, request.vrf, parsePrefix(request.from)?.version)
+  if (typeof found === 'string') return { ...request, to: { ip: found } }
+  if ('ip' in found) {
+    const defaults = { 'ip-protocol': found.protocol, 'dst-port': String(found.port) }
+    const transport = parseTransport({ ...defaults, ...args }, false)!
+    return { ...request, to: { ip: found.ip }, packet: { transport } }
+  }
   return {
     ...request,
     to: { ip: target },
-    paths: [markUntraceable(startPath(request.from), ip)],
+    paths: [markUntraceable(startPath(request.from), found)],
     isTruncated: false,
   }
 }

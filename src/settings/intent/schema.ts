@@ -2,7 +2,7 @@
 
 export const INTENT_RULE_KINDS = ['reach', 'never', 'anycast'] as const
 export const INTENT_PROTOCOLS = ['tcp', 'udp', 'icmp'] as const
-export const FLOW_ORIGINS = ['intent', 'trace', 'learned'] as const
+export const FLOW_ORIGINS = ['intent', 'trace', 'learned', 'kubernetes'] as const
 
 export interface IntentRule {
   readonly name: string

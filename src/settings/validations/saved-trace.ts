@@ -1,4 +1,5 @@
 import { normalizeIp } from '../../base/text/net/ip.ts'
+import { isKubeServiceName } from '../../base/text/net/kube-service-name.ts'
 import { builtinQueries } from '../../query/definitions/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -48,6 +49,8 @@ export function toTraceRules(saved: { name: string; created: number; args: Query
   const name = read('ip-protocol')?.toLowerCase() ?? (port || sourcePort ? 'tcp' : 'icmp')
   const protocol = INTENT_PROTOCOLS.find((one) => one === name)
   if (!source || !target || !protocol || numbers.some(Number.isNaN)) return []
+  // A Kubernetes service is a flow already.
+  if (isKubeServiceName(target)) return []
   return [
     {
       name: `${TRACE_CHECK}/${saved.name}`,

@@ -40,3 +40,6 @@ export const kubeServiceTable: Table = {
     },
   ],
 }
+
+/** Its endpoints are the API servers, and so tell clusters apart. */
+export const KUBE_API_SERVICE = 'default/kubernetes:https'

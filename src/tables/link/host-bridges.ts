@@ -18,3 +18,6 @@ export function listHostOnlyBridges(
       bridges.delete(String(port.master))
   return bridges
 }
+
+/** The bridges of Flannel, kubenet and kube-router. Pods come and go, and a drain takes the carrier. */
+export const isPodBridge = (name: string): boolean => ['cni0', 'cbr0', 'kube-bridge'].includes(name)

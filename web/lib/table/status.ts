@@ -18,7 +18,7 @@ const STATE_LEVELS = toLevels({
     ...['waiting', 'warning', 'lossy', 'high', 'absent', 'dormant', 'testing', 'restarting', 'partial'],
     ...['init', 'initializing', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
     ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded', 'poller-down'],
-    ...['partly lost', 'reconvergence'],
+    ...['partly lost', 'reconvergence', 'no endpoints'],
   ],
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],

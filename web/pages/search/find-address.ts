@@ -8,6 +8,7 @@ import {
   type MacLocation,
   toMacEvidence,
 } from './attachment.ts'
+import { findServiceAddress } from './find-service.ts'
 import {
   type Answer,
   type Evidence,
@@ -75,12 +76,13 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
     reader.read(`${family}-neighbors`, { ip }),
   ])
   const isRouted = !isLinkLocal(ip)
-  const [owners, routes, endpoints] = await Promise.all([
+  const [owners, routes, endpoints, services] = await Promise.all([
     readDistinctOwners(addresses, reader),
     addresses.length === 0 && isRouted
       ? reader.read(`${family}-routes`, { ip }).then(selectLongestPrefixes)
       : [],
     addresses.length === 0 && isRouted ? reader.read('endpoints', { ip }) : [],
+    addresses.length === 0 && isRouted ? findServiceAddress(ip, reader) : [],
   ])
   const owned = owners.flatMap(({ location }) => location ?? [])
   // An unknown MAC address may be that of an owner that was not read. And a node answers ARP for its loopback
@@ -105,7 +107,11 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
     answers:
       addresses.length > 0
         ? [answerOwned(ip, addresses, owners, foreignTexts)]
-        : [...endpoints.flatMap(answerEndpoint), ...answerUnowned(ip, foreignMacs.length, foreignTexts)],
+        : [
+            ...services,
+            ...endpoints.flatMap(answerEndpoint),
+            ...answerUnowned(ip, foreignMacs.length, foreignTexts),
+          ],
     evidence: [
       toAddressEvidence('Configured on', addresses, linkQuery(`${family}-addresses`, { ip })),
       ...locations.map(toMacEvidence),

@@ -1,6 +1,7 @@
 import { findIp, findMac, findPrefix } from './find-address.ts'
 import { findHost, findHostInterface, findName, mergeFindings } from './find-name.ts'
 import { findVlan, findVni } from './find-segment.ts'
+import { findService } from './find-service.ts'
 import {
   type Answer,
   type Finding,
@@ -64,6 +65,8 @@ async function findByKind(
       return findName(value, agents, reader)
     case 'interface':
       return findHostInterface(query.host, value, agents, reader)
+    case 'service':
+      return findService(value, reader)
     case 'vni':
       return findVni(value, reader)
     case 'vlan':

@@ -1,5 +1,6 @@
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
+import { isKubeServiceName } from '../../../src/base/text/net/kube-service-name.ts'
 import {
   clearHostBits,
   explainInvalidIp,
@@ -10,7 +11,7 @@ import { compileGlob } from '../../../src/base/text/parse/glob.ts'
 
 /** A search in canonical form. A `name` is a host or an interface, and a `number` a VNI or a VLAN. */
 export type SearchQuery =
-  | { readonly kind: 'ip' | 'prefix' | 'mac' | 'host' | 'name'; readonly value: string }
+  | { readonly kind: 'ip' | 'prefix' | 'mac' | 'host' | 'name' | 'service'; readonly value: string }
   | { readonly kind: 'vni' | 'vlan' | 'number'; readonly value: string }
   | { readonly kind: 'interface'; readonly host: string; readonly value: string }
 
@@ -26,6 +27,7 @@ const refuse = (reason: string): ParsedSearch => ({ kind: 'invalid', reason })
 export function parseSearch(input: string): ParsedSearch {
   const text = input.trim()
   if (text.length > MAX_SEARCH_CHARS) return refuse(`A search has at most ${MAX_SEARCH_CHARS} characters.`)
+  if (isKubeServiceName(text) && !/^\d+\//.test(text)) return { kind: 'service', value: text }
   return parseAddress(text) ?? parseSegment(text) ?? parseNames(text)
 }
 
@@ -87,6 +89,7 @@ export function describeQuery(query: SearchQuery): string {
     mac: 'MAC address',
     host: 'Host',
     name: 'Host or interface',
+    service: 'Kubernetes service',
     vni: 'VNI',
     vlan: 'VLAN',
     number: 'VNI or VLAN',

@@ -76,6 +76,16 @@ interface VlanRow extends InterfaceRef {
   readonly ports: readonly string[]
 }
 
+export interface KubeServiceRow {
+  readonly hostname: string
+  readonly name: string
+  readonly type: string
+  readonly address: string | null
+  readonly protocol: string
+  readonly port: number
+  readonly endpoints: readonly string[]
+}
+
 export interface AddressEventRow {
   /** Epoch seconds. */
   readonly time: number
@@ -114,7 +124,8 @@ interface QueryRows {
   vxlan: VxlanRow
   evpn: EvpnRow
   'vlan-ports': VlanRow
-  resolve: InterfaceRef
+  resolve: InterfaceRef & { readonly service?: string; readonly role?: 'address' | 'endpoint' }
+  'kube-services': KubeServiceRow
   endpoints: EndpointRow
   'mac-history': AddressEventRow
   'address-history': AddressEventRow

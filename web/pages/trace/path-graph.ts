@@ -89,7 +89,14 @@ interface Visit {
 }
 
 /** The trace did not start, and its only hop is whatever was given as the source. */
-const NOT_STARTED_CODES = ['no-source', 'several-sources', 'no-way-back', 'no-target', 'no-agent']
+const NOT_STARTED_CODES = [
+  'no-source',
+  'several-sources',
+  'no-way-back',
+  'no-target',
+  'no-service',
+  'no-agent',
+]
 /** The MTU is shown on the two ports instead. */
 const LINK_WARNING_CODE = 'mtu-differs'
 

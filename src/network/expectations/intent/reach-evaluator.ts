@@ -11,6 +11,7 @@ import { SIZE_MATCH } from '../../filtering/ruleset.ts'
 import { isHandedOver } from '../../forwarding/gaps.ts'
 import type { LagDetector } from '../../forwarding/lag-detector.ts'
 import type { PathStop } from '../../forwarding/path.ts'
+import { toDrop } from '../../forwarding/path-outcomes.ts'
 import { getFact, getTraits, isFilterDrop } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
@@ -171,6 +172,7 @@ export class ReachEvaluator {
     const { hostname, stop, translatedTo } = end
     const { ip, owner, prefix, attached } = destination
     const isOutside = attached.length === 0
+    if (destination.service && !translatedTo) return this.evaluateUntranslated(end, destination)
     if (!stop) {
       if (!owner || end === AT_DESTINATION || owner.hostname === hostname || translatedTo) return undefined
       const why = owner.ip === ip ? `also has ${ip}` : `does not translate it to ${owner.ip}`
@@ -179,6 +181,17 @@ export class ReachEvaluator {
     if (isAtHost(stop, ip) || (isOutside && (stop.exit || getTraits(stop).isLeaving))) return undefined
     if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
     if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
+    return toPairResult({ hostname, stop: this.lag.doubt(hostname, stop, ip) })
+  }
+
+  private evaluateUntranslated({ hostname, stop }: FlowEnd, { ip, service }: RuleDestination): PairResult {
+    const exit = isHandedOver(stop) && stop!.exit
+    const toResult = (code: 'service-unserved' | 'service-unrouted') =>
+      toPairResult({ hostname, stop: toDrop(code, { hostname, ip }) })
+    if (!stop || (exit && service!.nodes.has(hostname))) return toResult('service-unserved')
+    // While another router has its route, the one without an agent may lead there.
+    if (exit && !service!.isRouted && this.context.network.findRoute(exit, ip)?.prefix.length === 0)
+      return toResult('service-unrouted')
     return toPairResult({ hostname, stop: this.lag.doubt(hostname, stop, ip) })
   }
 

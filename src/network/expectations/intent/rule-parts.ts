@@ -29,6 +29,15 @@ export interface RuleDestination {
   readonly attached: readonly NodeAddress[]
   /** Where its replies start, if they are checked: for the outside, at each exit. */
   readonly repliers: readonly RuleSource[]
+  /** Set for the address of a Kubernetes service, whose packets arrive only if a node translates them. */
+  readonly service?: {
+    readonly nodes: ReadonlySet<string>
+    /** Those of them that announce the address, or should. */
+    readonly announcers: readonly string[]
+    readonly isRouted: boolean
+    /** The endpoints that most nodes have, if some have others. */
+    readonly agreedEndpoints: readonly string[] | undefined
+  }
 }
 
 /** Pairs of a rule that fail, or cannot be evaluated, for one reason. */

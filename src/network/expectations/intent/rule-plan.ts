@@ -12,7 +12,7 @@ import { getEndpointName } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../agentless-endpoints.ts'
 import { Baseline } from '../baseline.ts'
-import type { BaselineSource, FlowKey } from '../baseline-keys.ts'
+import type { BaselineSource, FlowKey, KubeKey } from '../baseline-keys.ts'
 import { RouteHoldings } from '../route-holdings.ts'
 import { EntranceIndex, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
@@ -34,8 +34,8 @@ export interface RulePlan {
   /** Only for `never`. */
   readonly entrances: readonly RuleEntrance[]
   readonly gaps: readonly RuleGap[]
-  /** Set for a learned flow. */
-  readonly learned?: FlowKey
+  /** Set for a learned flow, and for that of a Kubernetes service. */
+  readonly learned?: FlowKey | KubeKey
   /** Set if the sources are samples of the Internet. */
   readonly isFromOutside?: true
   /** The nodes that have seen those clients, which stand for them in the baseline. */
@@ -328,5 +328,5 @@ export class RulePlanner {
 export function labelFlow({ rule, learned, isFromOutside }: RulePlan, problem?: RuleProblem): string {
   const from = problem && !isFromOutside ? getEndpointName(problem.example.source) : rule.sources[0]
   const ports = typeof problem?.port === 'number' && { ports: [String(problem.port)] }
-  return `${learned ? `${from} to ${rule.targets[0]}` : rule.name} (${formatService({ ...rule, ...ports })})`
+  return `${learned && learned.kind !== 'kube' ? `${from} to ${rule.targets[0]}` : rule.name} (${formatService({ ...rule, ...ports })})`
 }

@@ -1,0 +1,146 @@
+/** Turns the service addresses that the network routes into rules. */
+
+import { compareStrings, naturalCompare } from '../../../base/text/format/natural-sort.ts'
+import type { IntentRule } from '../../../settings/intent/schema.ts'
+import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
+import { getIpVersion } from '../../forwarding/packet.ts'
+import { findEndpoints } from '../../graph/endpoints.ts'
+import { findPaths } from '../../graph/path-model.ts'
+import type { NetworkState } from '../../state/network-state.ts'
+import { Baseline, type Expectation } from '../baseline.ts'
+import { getSourceHost, type KubeKey, toKubeKey } from '../baseline-keys.ts'
+import { NodeAddresses } from '../intent/node-addresses.ts'
+import type { RulePlan } from '../intent/rule-plan.ts'
+import { findClusters, type KubeService } from './clusters.ts'
+import { type ServiceRoute, ServiceRoutes } from './service-routes.ts'
+
+/** An address is followed through the rules of each node that announces it, after each change of those. */
+const MAX_SERVICE_PATHS = 5000
+/** The sources besides the gateways of the nodes. */
+const MAX_FURTHER_ROUTERS = 6
+const MAX_SOURCE_HOSTS = 2
+
+/** An address of a service that is routed to its nodes, or has been. */
+export interface ServiceFlow {
+  readonly key: KubeKey
+  readonly service: KubeService
+  readonly route: ServiceRoute | undefined
+  readonly expected: Expectation | undefined
+}
+
+class ServicePlanner {
+  /** Those in the baseline come first. */
+  readonly flows: ServiceFlow[] = []
+  /** The routed addresses beyond `MAX_SERVICE_PATHS`. */
+  readonly unwatched: ServiceFlow[] = []
+  private readonly network: ForwardingView
+  private readonly addresses: NodeAddresses
+  private readonly routes: ServiceRoutes
+  /** The hosts with an agent that are not Kubernetes nodes. */
+  private readonly hosts: ReadonlySet<string>
+
+  constructor(snapshot: NetworkState) {
+    const { services, nodes } = findClusters(snapshot)
+    this.network = findPaths(snapshot).network
+    this.addresses = new NodeAddresses(snapshot, this.network)
+    const hosts = new Set(findEndpoints(snapshot).hosts.map(({ hostname }) => hostname))
+    this.hosts = hosts.difference(nodes)
+    this.routes = new ServiceRoutes(snapshot, this.network, this.addresses)
+    let remainingPaths = MAX_SERVICE_PATHS
+    for (const flow of this.listFlows(snapshot, services)) {
+      remainingPaths -= flow.route?.announcers.length ?? 1
+      this[flow.expected || remainingPaths >= 0 ? 'flows' : 'unwatched'].push(flow)
+    }
+  }
+
+  get vrfs(): readonly string[] {
+    return this.routes.vrfs
+  }
+
+  /** Lists the nodes from which a flow may be learned. */
+  listCandidates({ route }: ServiceFlow): string[] {
+    if (!route) return []
+    const others = route.routers.filter((name) => !route.gateways.includes(name))
+    const hosts = this.hosts.difference(new Set(route.routers)).values().take(MAX_SOURCE_HOSTS)
+    return [...route.gateways, ...others.slice(0, MAX_FURTHER_ROUTERS), ...hosts]
+  }
+
+  /**
+   * The plan of a service without endpoints has no destination.
+   * @param hostnames the sources; by default those that have worked, or else the candidates
+   */
+  plan(flow: ServiceFlow, hostnames = this.listSources(flow)): RulePlan {
+    const { key, service, expected } = flow
+    const { vrf, ip, protocol, port } = key
+    const version = getIpVersion(ip)
+    const sources = hostnames.flatMap((hostname) => {
+      const own = this.addresses.listMain(hostname, this.hosts.has(hostname) ? 'default' : vrf)
+      return own.filter((one) => one.version === version)
+    })
+    const rule: IntentRule = {
+      name: service.name,
+      kind: 'reach',
+      sources: hostnames.toSorted(naturalCompare),
+      targets: [ip],
+      ...(vrf !== 'default' && { vrf }),
+      protocol,
+      ports: [String(port)],
+      ...(expected?.since !== undefined && { since: expected.since }),
+    }
+    const served = {
+      announcers: listAnnouncers(flow),
+      isRouted: flow.route !== undefined,
+      nodes: service.nodes,
+      agreedEndpoints: service.isDisputed ? service.endpoints : undefined,
+    }
+    const destination = { target: ip, ip, version, attached: [], repliers: [], service: served }
+    const destinations = service.endpoints.length > 0 ? [destination] : []
+    return { rule, sources, destinations, entrances: [], gaps: [], learned: key }
+  }
+
+  private listSources(flow: ServiceFlow): string[] {
+    const { expected, service } = flow
+    if (!expected) return this.listCandidates(flow)
+    // A host may since have joined the cluster.
+    return [...expected.sources].map(getSourceHost).filter((name) => !service.nodes.has(name))
+  }
+
+  private listFlows(snapshot: NetworkState, services: readonly KubeService[]): ServiceFlow[] {
+    const { routes } = this
+    const learned = Map.groupBy(Baseline.of(snapshot.baseline).list('kube'), ([key]) => key.service)
+    const { nodes } = findClusters(snapshot)
+    // Two clusters may have a service with the same name and address.
+    const isOwn = (origins: readonly string[], service: KubeService) =>
+      origins.some((name) => service.nodes.has(name)) || !origins.some((name) => nodes.has(name))
+    const ranked = services.flatMap((service) =>
+      service.addresses.flatMap(({ ip, protocol, port, isExternal }) => {
+        // A host that is its own endpoint needs no translation.
+        if (service.endpoints.includes(ip)) return []
+        const covering = this.network.routes.registry.listCovering(ip)
+        const known = (learned.get(service.name) ?? []).filter(([key]) => key.ip === ip)
+        return [...new Set([...routes.vrfs, ...known.map(([key]) => key.vrf)])].flatMap((vrf) => {
+          const route = routes.find(vrf, covering, service.nodes)
+          // Without endpoints, an address is often withdrawn, and still worth showing.
+          const isIdle = isExternal && vrf === 'default' && service.endpoints.length === 0
+          if (!route && !isIdle && known.length === 0) return []
+          const key = toKubeKey({ vrf, ip, protocol, port, service: service.name })
+          const expected = known.find(([one, { origins }]) => one === key && isOwn(origins, service))?.[1]
+          const rank = [!expected, !route, !isExternal, !route?.isExact].map(Number).join('')
+          return route || expected || isIdle ? { flow: { key, service, route, expected }, rank } : []
+        })
+      }),
+    )
+    ranked.sort((a, b) => compareStrings(a.rank, b.rank) || compareStrings(a.flow.key.text, b.flow.key.text))
+    return [...Map.groupBy(ranked, ({ flow }) => flow.key).values()].map(([first]) => first!.flow)
+  }
+}
+
+/** Returns the nodes that announce an address, or else those that should. */
+function listAnnouncers({ service, route, expected }: ServiceFlow): readonly string[] {
+  const candidates = route?.announcers ?? service.listLocalNodes()
+  return (candidates.length > 0 ? candidates : (expected?.origins ?? [])).toSorted(naturalCompare)
+}
+
+/** Returns undefined for a network without Kubernetes. */
+export const createServicePlanner = (snapshot: NetworkState): ServicePlanner | undefined =>
+  findClusters(snapshot).services.length > 0 ? new ServicePlanner(snapshot) : undefined

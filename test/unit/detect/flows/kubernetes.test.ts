@@ -1,0 +1,352 @@
+import { describe, expect, it } from 'vitest'
+import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { createServicePlanner } from '../../../../src/network/expectations/kubernetes/service-plans.ts'
+import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { listNumbers, readLimit } from '../../../support/limits.ts'
+import { createPipeline } from '../../../support/notifier/change-pages.ts'
+import { NOW } from '../../../support/query/fake-reader.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { ask, listFlows } from '../../../support/query/flows.ts'
+import {
+  announce,
+  createKubeNetwork,
+  type FakeCluster,
+  NODES,
+  routePods,
+  VIP,
+} from '../../../support/query/kube-network.ts'
+
+const WEB = 'default/web:http'
+const LOCAL = { isLocal: true, pods: ['10.244.1.5'] }
+const withService = (service, rest: FakeCluster = {}) => createKubeNetwork({ services: [service], ...rest })
+const countExpected = (network) => Baseline.of(network.baseline).list('kube').length
+
+async function watch(network = createKubeNetwork()) {
+  const pipeline = Object.assign(createPipeline(await network.learn()), { isDated: true })
+  pipeline.tables.push('kube-service')
+  expect(countExpected(network)).toBeGreaterThan(0)
+  return pipeline.run(5)
+}
+
+const listPages = ({ pages }) => pages.filter((page) => !page.startsWith('INFO'))
+const delayTables =
+  (seconds, ...tables) =>
+  (table) =>
+    tables.includes(table) ? 1000 * seconds : 0
+const LATE_RULES = delayTables(15, 'ruleset', 'kube-service')
+const LATE_ROUTES = delayTables(15, 'route')
+
+describe('show flows', () => {
+  it('names the routed addresses, and leaves out the others', async () => {
+    const { flows } = await ask(await createKubeNetwork().learn(), 'flows')
+    expect(flows).toMatchObject([
+      { name: WEB, origin: 'kubernetes', to: [VIP], service: 'tcp/80', state: 'delivered' },
+    ])
+  })
+
+  it('shows a service without endpoints', async () => {
+    expect(await listFlows(withService({ pods: [], announcers: [] }))).toEqual([
+      `${WEB} no endpoints: no pod is ready, which raises no alert`,
+    ])
+  })
+
+  it('shows an address that has never worked, and does not learn it', async () => {
+    const network = await createKubeNetwork({ stale: { 1: [], 2: [] }, services: [{}] }).learn()
+    expect(countExpected(network)).toBe(0)
+    const dropping = createKubeNetwork()
+    for (const node of NODES) putChain(dropping, `node${node}`, 'forward', ['tcp dport 8080 drop'])
+    expect(await listFlows(await dropping.learn())).toEqual([
+      expect.stringMatching(/dropped: .*not in the baseline/),
+    ])
+    expect(countExpected(dropping)).toBe(0)
+  })
+
+  it('follows the cluster IPs if their range is announced', async () => {
+    const network = createKubeNetwork()
+    announce(network, '10.96.0.0/24', [1])
+    expect((await ask(network, 'flows')).flows.flatMap(({ to }) => to).sort()).toEqual([
+      '10.96.0.1',
+      '10.96.0.10',
+      VIP,
+    ])
+  })
+
+  it('is unknown while a node on the path is silent', async () => {
+    const network = (await withService(LOCAL).learn()).silent('node1')
+    expect(await listFlows(network)).toEqual([expect.stringContaining(`${WEB} unknown: `)])
+  })
+
+  it('ignores invalid rows', async () => {
+    const network = createKubeNetwork()
+    const { row } = network.rows('kube-service').at(-1)!
+    for (const node of NODES)
+      for (const [i, bad] of [
+        { name: 'a b' },
+        { port: 'x' },
+        { protocol: 'x y' },
+        { address: '10.0.0.0/8' },
+      ].entries())
+        network.put('kube-service', `node${node}`, { ...row, name: `default/bad${i}`, ...bad })
+    expect(await listFlows(await network.learn())).toEqual([`${WEB} delivered: null`])
+  })
+})
+
+describe('pages once, and names the node', () => {
+  it.each([
+    [
+      'a filter drops it',
+      {},
+      () => putChain(createKubeNetwork(), 'node3', 'forward', ['tcp dport 8080 drop']),
+      `${WEB} (tcp/80) is dropped on node3 by rule tcp dport 8080 drop`,
+    ],
+    [
+      'the node has lost the service',
+      {},
+      () => createKubeNetwork({ stale: { 3: [] } }),
+      `${WEB}: node3 receives the packets for ${VIP}, and no rule sends them to an endpoint`,
+    ],
+    [
+      'nothing leads to its rules',
+      {},
+      () => createKubeNetwork().drop('ruleset', ({ hostname }) => hostname === 'node3'),
+      `${WEB}: node3 receives the packets for ${VIP}, and no rule sends them to an endpoint`,
+    ],
+    [
+      'a node without a local endpoint announces it',
+      LOCAL,
+      () => withService({ ...LOCAL, announcers: [1, 2] }),
+      `${WEB} (tcp/80) is dropped on node2 by rule`,
+    ],
+    [
+      'it is withdrawn',
+      LOCAL,
+      () => withService({ ...LOCAL, announcers: [] }),
+      `${WEB}: ${VIP} is no longer announced by node1`,
+    ],
+    [
+      'its pod has moved to a node that does not announce it',
+      LOCAL,
+      () => withService({ isLocal: true, pods: ['10.244.3.5'], announcers: [] }),
+      `${WEB}: ${VIP} is no longer announced by node3`,
+    ],
+  ])('if %s', async (_, service, createFault, title) => {
+    const pipeline = await watch(withService(service))
+    await pipeline.report(createFault()).run(200)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining(`CRITICAL ${title}`)])
+    expect([...pipeline.recorder.getState().outages.values()]).toMatchObject([{ flows: [{ names: [WEB] }] }])
+    await pipeline.report(withService(service)).run(45)
+    expect(pipeline.alerts).toMatchObject([{ state: 'resolved' }])
+  })
+
+  it('if its outdated rules lead to where a pod was', async () => {
+    const pipeline = await watch(routePods(createKubeNetwork()))
+    await pipeline.report(routePods(withService({ pods: ['10.244.2.5'] }, { stale: { 3: [{}] } }))).run(200)
+    expect(listPages(pipeline)).toEqual([
+      expect.stringContaining(
+        `CRITICAL ${WEB}: node3 has outdated rules, and sends the packets to 10.244.1.5`,
+      ),
+    ])
+  })
+
+  it('if it withdraws many addresses', async () => {
+    const create = (announcers) =>
+      createKubeNetwork({
+        services: Array.from({ length: 30 }, (_, i) => ({
+          name: `shop/s${i}`,
+          ip: `192.0.2.${20 + i}`,
+          announcers,
+        })),
+      })
+    const pipeline = await (await watch(create([2]))).report(create([])).run(120)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining('is no longer announced by node2')])
+  })
+
+  it('if the only route left leads to the Internet', async () => {
+    const create = (announcers) => {
+      const network = withService({ announcers })
+      for (const leaf of ['leaf01', 'leaf02']) {
+        network.link(leaf, 'swp9', { macAddress: `02:ff:00:00:00:${leaf.slice(-2)}` })
+        network
+          .address(leaf, 'swp9', `203.0.11${leaf.at(-1)}.2/24`)
+          .route(leaf, '0.0.0.0/0', [`203.0.11${leaf.at(-1)}.1: swp9`])
+        network.neighbor(leaf, 'swp9', `203.0.11${leaf.at(-1)}.1`, `02:99:00:00:00:${leaf.slice(-2)}`)
+      }
+      return network
+    }
+    const pipeline = await (await watch(create([2]))).report(create([])).run(120)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining('is no longer announced by node2')])
+    expect(JSON.stringify(pipeline.alerts)).toContain('leaf01')
+  })
+
+  it('until the loss is accepted', async () => {
+    const { baseline } = await withService(LOCAL).learn()
+    const network = Object.assign(withService({ ...LOCAL, announcers: [] }), { baseline })
+    expect((await network.editBaseline({ accept: 'all' })).accepted).not.toEqual([])
+    expect(countExpected(network)).toBe(0)
+  })
+})
+
+describe.each([
+  ['rules lag', LATE_RULES, createKubeNetwork],
+  ['routes lag', LATE_ROUTES, createKubeNetwork],
+  ['rules lag behind the routes to pods', LATE_RULES, (cluster) => routePods(createKubeNetwork(cluster))],
+])('sends nothing while the %s', (_, getDelayMs, create) => {
+  it.each<[string, FakeCluster, FakeCluster]>([
+    ['a rollout', {}, { services: [{ pods: ['10.244.2.6', '10.244.3.6'] }] }],
+    [
+      'a rollout with the local policy',
+      { services: [LOCAL] },
+      { services: [{ isLocal: true, pods: ['10.244.3.6'] }] },
+    ],
+    ['a deletion', {}, { services: [] }],
+    ['scaling to zero', {}, { services: [{ pods: [] }] }],
+    ['scaling to zero with a withdrawal', {}, { services: [{ pods: [], announcers: [] }] }],
+    ['a drain', {}, { services: [{ pods: ['10.244.2.5'], announcers: [2, 3] }], drained: [1] }],
+  ])('for %s, and its reversal', async (_, before, after) => {
+    const pipeline = await watch(create(before))
+    await pipeline.report(create(after), [], getDelayMs).run(200)
+    // A node announces its prefix again before a new pod is ready.
+    await pipeline.report(create({ ...after, drained: [] }), [], getDelayMs).run(20)
+    await pipeline.report(create(before), [], getDelayMs).run(100)
+    expect(listPages(pipeline)).toEqual([])
+  })
+})
+
+describe('the baseline', () => {
+  it('forgets a deleted service, and keeps one without endpoints', async () => {
+    const countAfter = async (network) =>
+      countExpected((await (await watch()).report(network).run(150)).network)
+    expect(await countAfter(createKubeNetwork({ services: [] }))).toBe(0)
+    expect(await countAfter(withService({ pods: [], announcers: [] }))).toBe(1)
+  })
+
+  it('does not expect a service address that a node has on its loopback', async () => {
+    const pipeline = await watch(withService(LOCAL).address('node1', 'lo', `${VIP}/32`))
+    expect(listPages(await pipeline.report(createKubeNetwork({ services: [] })).run(200))).toEqual([])
+  })
+
+  it('still expects a pod prefix that has endpoints', async () => {
+    const network = createKubeNetwork().drop(
+      'route',
+      ({ row }) => row.prefix === '10.244.2.0/24' && !row.origin,
+    )
+    const pipeline = await (await watch()).report(network).run(100)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining('10.244.2.0/24')])
+  })
+})
+
+describe('a node that stays behind', () => {
+  const OTHER = { name: 'shop/cart', ip: '192.0.2.11', announcers: [] }
+
+  it.each<[string, FakeCluster, FakeCluster]>([
+    ['lacks shop/cart', {}, { services: [{}, OTHER], stale: { 3: [{}] } }],
+    ['still has shop/cart', { services: [{}, OTHER] }, { stale: { 3: [{}, OTHER] } }],
+    [`has outdated rules for ${WEB}`, {}, { services: [{ pods: ['10.244.1.5'] }], stale: { 3: [{}] } }],
+  ])('is named if it %s', async (what, before, after) => {
+    const pipeline = await (await watch(createKubeNetwork(before))).report(createKubeNetwork(after)).run(30)
+    expect(listPages(pipeline)).toEqual([])
+    expect(listPages(await pipeline.run(90))).toEqual([
+      `WARNING kube-proxy on node3 is behind the other nodes: it ${what}`,
+    ])
+    await pipeline.report(createKubeNetwork({ ...after, stale: {} })).run(20)
+    expect(pipeline.alerts).toMatchObject([{ state: 'resolved' }])
+  })
+
+  it('is not one of another cluster', async () => {
+    const network = createKubeNetwork({ services: [{ ...LOCAL, announcers: [1] }], stale: { 3: [OTHER] } })
+    const isApi = ({ hostname, row }) => hostname === 'node3' && row.port === 443
+    const { row } = network.rows('kube-service').find(isApi)!
+    network.drop('kube-service', isApi).put('kube-service', 'node3', { ...row, endpoints: ['10.9.0.2:6443'] })
+    expect(listPages(await (await watch(network)).run(120))).toEqual([])
+  })
+})
+
+it('an autoscaled node leaves quietly in a silence', async () => {
+  const pipeline = await watch()
+  const drained = { services: [{ announcers: [1, 2] }], drained: [3] }
+  await pipeline.report(createKubeNetwork(drained)).run(30)
+  pipeline.silenced.add('node3')
+  const gone = createKubeNetwork(drained).change('leaf02', 'swp13', { state: 'down' })
+  await pipeline
+    .report(
+      gone.drop('lldp', ({ row }) => row.peerHostname === 'node3'),
+      ['node3'],
+    )
+    .run(100)
+  pipeline.decommission('node3').silenced.clear()
+  expect(listPages(await pipeline.run(300))).toEqual([])
+})
+
+describe('the name', () => {
+  const trace = (source, target = WEB) => ask(createKubeNetwork(), 'trace', [], { target, source })
+
+  it('is a destination of a trace', async () => {
+    expect(await trace('server01')).toMatchObject({ to: VIP, verdict: 'delivered' })
+    expect(await trace('node1')).toMatchObject({ to: '10.96.0.10' })
+    expect(await trace('server01', 'default/web')).toMatchObject({
+      paths: [{ unknown: [{ code: 'no-service' }] }],
+    })
+  })
+
+  it('is what an address and an endpoint resolve to', async () => {
+    const { owners } = await ask(createKubeNetwork(), 'resolve', [], {
+      addresses: `${VIP},10.244.2.5,10.2.1.2`,
+    })
+    expect(owners).toMatchObject([
+      { address: VIP, service: WEB, role: 'address' },
+      { address: '10.244.2.5', service: WEB, role: 'endpoint' },
+      { hostname: 'node1' },
+    ])
+  })
+
+  it('is in the impact of the node that it depends on', async () => {
+    const network = await withService(LOCAL).learn()
+    const listLost = async (hostname) =>
+      (await ask(network, 'impact', [], {}, hostname)).impact.flatMap(({ flows = [] }) => flows)
+    expect([await listLost('node1'), await listLost('node3')]).toEqual([[WEB], []])
+  })
+})
+
+describe('limits', () => {
+  const listServices = (count) =>
+    listNumbers(count).map((_, i) => ({ name: `shop/s${i}`, ip: `192.0.2.${20 + i}`, announcers: [] }))
+
+  it('the check names the routed addresses that it does not follow', async () => {
+    const count = Math.floor(readLimit('MAX_SERVICE_PATHS') / NODES.length)
+    const network = createKubeNetwork()
+    announce(network, '10.100.0.0/16', NODES)
+    const { row } = network.rows('kube-service')[1]!
+    for (const node of NODES)
+      for (let i = 0; i < count; i++)
+        network.put('kube-service', `node${node}`, {
+          ...row,
+          name: `z/s${i}`,
+          address: `10.100.${i >> 8}.${i & 255}`,
+        })
+    const planner = createServicePlanner(await loadReachability({ store: network.reader() }, NOW))!
+    expect([planner.flows.length, planner.flows[0]!.key.ip]).toEqual([count, VIP])
+    for (const question of ['check-reachability', 'flows'])
+      expect(JSON.stringify(await ask(network, question))).toContain('leaves out 1 routed service address')
+  })
+
+  it('a flow is learned from its gateways, and from a few other routers and hosts', async () => {
+    const routers = readLimit('MAX_FURTHER_ROUTERS')
+    const hosts = readLimit('MAX_SOURCE_HOSTS')
+    const network = createKubeNetwork()
+    for (let i = 0; i <= routers + hosts; i++) {
+      network.node(`border${i}`, `10.0.1.${i}`).route(`border${i}`, `${VIP}/32`, ['10.8.0.1: lo'])
+      network.node(`web${i}`).link(`web${i}`, 'eth1')
+      network.address(`web${i}`, 'eth1', `10.7.${i}.2/24`)
+    }
+    const [{ from }] = (await ask(network, 'flows')).flows
+    expect(from).toEqual(expect.arrayContaining(['leaf01', 'leaf02']))
+    expect(from).toHaveLength(2 + routers + hosts)
+  })
+
+  it('a node that lacks many services has one alert, with a few conditions', async () => {
+    const max = readLimit('MAX_LAG_PARTS')
+    const network = createKubeNetwork({ services: [{}, ...listServices(max + 1)], stale: { 3: [{}] } })
+    const pipeline = await (await watch()).report(network).run(100)
+    expect([pipeline.alerts.length, pipeline.tracker.getState().conditions.size]).toEqual([1, max])
+  })
+})
