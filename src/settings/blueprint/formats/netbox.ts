@@ -7,6 +7,7 @@ import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../base/text/pa
 import { parseJsonObject } from '../../../base/text/parse/json.ts'
 import { createExpectedCable } from '../schema.ts'
 import { type ParsedLinks, quoteSource } from './links.ts'
+import { mayHaveCableHeads, toEnglishTerm } from './netbox-languages.ts'
 
 interface CableEnd {
   readonly device: string
@@ -24,11 +25,13 @@ interface Cable {
 
 const NOT_AN_INTERFACE =
   /^(con(sole)?|aux|serial|tty\w*|psu?|pem|pwr|power|outlet|inlet|front|rear)(?![a-z])/i
-const PATCH_PANEL = /panel|patch|^(pp|odf)(?![a-z])/i
+/** Whole words, so that `dispatch01` and `cpanel` are servers. */
+const PATCH_PANEL = /(patch|fib(er|re)).?(panel|feld|bay)|((?<![a-z])(patch|panel)|^(pp|odf))(?![a-z])/i
 
 /** Returns why LLDP cannot confirm a cable. */
 function explainSkip({ ends, status, type }: Cable): string | undefined {
-  if (status && !/^(connected|true)$/i.test(status)) return 'that NetBox does not list as connected'
+  if (status && !['connected', 'true'].includes(toEnglishTerm(status)))
+    return 'that NetBox does not list as connected'
   const isInterface = (end: CableEnd) =>
     end.device &&
     end.port &&
@@ -69,11 +72,11 @@ function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
 
 /** Returns undefined unless the text has the columns of NetBox's cables. */
 export function parseCableCsv(path: string, text: string): ParsedLinks | undefined {
-  if (!/termination.a|side.a.name/i.test(text)) return undefined
+  if (!mayHaveCableHeads(text)) return undefined
   for (const delimiter of CSV_DELIMITERS) {
     // A cable without a label is called `#12`, which is no comment.
     const rows = splitCsvRows(text.replace(/^#(?=\d)/gm, ''), delimiter)
-    const toHeads = ({ cells }: CsvRow) => cells.map((cell) => cell.toLowerCase().replace(/[^a-z]/g, ''))
+    const toHeads = ({ cells }: CsvRow) => cells.map(toEnglishTerm)
     const isHeader = (row: CsvRow) =>
       toHeads(row).some((head) => head === 'terminationa' || head === 'sideaname')
     const start = rows.findIndex(isHeader)
@@ -127,10 +130,12 @@ const terminationsSchema = z.array(
   }),
 )
 const pageSchema = z.object({
+  count: z.number().optional(),
   next: z.string().nullish(),
   previous: z.string().nullish(),
   results: z.array(
     z.object({
+      id: z.number().optional(),
       a_terminations: terminationsSchema,
       b_terminations: terminationsSchema,
       status: z.object({ value: z.string() }).nullish(),
@@ -138,19 +143,37 @@ const pageSchema = z.object({
   ),
 })
 
-/** Returns undefined unless the text is a response of `/api/dcim/cables/`. */
+/** Splits out the outermost objects of a JSON text, which may follow each other or be in an array. */
+function splitJsonObjects(text: string): string[] {
+  const objects: string[] = []
+  let depth = 0
+  let start = 0
+  let isQuoted = false
+  for (const { 0: token, index } of text.matchAll(/\\.|["{}]/g)) {
+    if (token === '"') isQuoted = !isQuoted
+    if (isQuoted) continue
+    if (token === '{' && depth++ === 0) start = index
+    if (token === '}' && --depth === 0) objects.push(text.slice(start, index + 1))
+  }
+  return depth === 0 ? objects : []
+}
+
+/** Returns undefined unless the text is one or more responses of `/api/dcim/cables/`. */
 export function parseCableJson(path: string, text: string): ParsedLinks | undefined {
-  const page = text.includes('"a_terminations"')
-    ? pageSchema.safeParse(parseJsonObject(text)).data
-    : undefined
-  if (!page) return undefined
-  if (page.next || page.previous)
-    throw new ConfigError([
-      { path, message: 'this is only one page of the cables; export them as CSV, or request ?limit=0' },
-    ])
+  if (!text.includes('"a_terminations"')) return undefined
+  const pages = z.array(pageSchema).min(1).safeParse(splitJsonObjects(text).map(parseJsonObject)).data
+  if (!pages) return undefined
+  const listed = pages.flatMap(({ results }) => results)
+  const cables = [...new Map(listed.map((cable) => [cable.id ?? cable, cable])).values()]
+  const hasBothEnds = pages.some(({ next }) => !next) && pages.some(({ previous }) => !previous)
+  if (!hasBothEnds || pages.some(({ count = 0 }) => count > cables.length)) {
+    const part = pages.length === 1 ? 'one page' : 'some pages'
+    const message = `this is only ${part} of the cables; export them as CSV, or put all pages into the file, by following each \`next\``
+    throw new ConfigError([{ path, message }])
+  }
   return toLinks(
     path,
-    page.results.map((cable) => ({
+    cables.map((cable) => ({
       status: cable.status?.value,
       ends: [cable.a_terminations, cable.b_terminations].map((ports) => ({
         device: ports[0]?.object.device?.name ?? '',

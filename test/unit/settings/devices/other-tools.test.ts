@@ -115,12 +115,18 @@ describe("NetBox's cables", () => {
     { a_terminations: end('a', 'e1'), b_terminations: end('b', 'e2') },
     { a_terminations: end('a', 'e2'), b_terminations: end('c', '1', 'frontport') },
   ]
+  const toPage = (i: number, count = 2) =>
+    JSON.stringify({ count, [i ? 'previous' : 'next']: '"}', results: [{ id: i, ...results[i] }] })
 
   it.each([
     'ID,Termination A,Termination B,Status,Device A,Device B\n1,e1 (uplink),e2,Connected,a,b\n2,e3,e3,Planned,a,b',
     'ID;Side A;Termination A;Side B;Termination B\n1;a;e1;b;e2\n2;a;PSU1;pdu;4',
     'side_a_device,side_a_type,side_a_name,side_b_device,side_b_type,side_b_name\na,dcim.interface,e1,b,dcim.interface,e2\na,dcim.consoleport,0,c,dcim.consoleserverport,1',
     JSON.stringify({ results }),
+    'ID,Abschlusspunkt A,Abschlusspunkt B,Status,Gerät A,Gerät B\n1,e1,e2,Verbunden,a,b\n2,e3,e3,Geplant,a,b',
+    'ID,终端,本端A,对端B,状态,设备A,设备B\n1,,e1,e2,已连接,a,b\n2,,e3,e3,已规划,a,b',
+    toPage(0) + toPage(1),
+    `[${toPage(1)},\n${toPage(0)}]`,
   ])('are a blueprint, without those that LLDP cannot confirm: %#', async (text) => {
     expect(await parseCablingBlueprint('cables', text)).toMatchObject({
       cables: [['a', 'e1', 'b', 'e2']],
@@ -129,8 +135,19 @@ describe("NetBox's cables", () => {
   })
 
   it.each([
+    ['dispatch01', 2],
+    ['cpanel', 2],
+    ['rack1-patch-2', 1],
+    ['CopperPatchPanel', 1],
+  ])('with one to %s are %i links', async (device, count) => {
+    const text = `Device A,Termination A,Device B,Termination B\na,e1,b,e1\na,e2,${device},e1`
+    expect((await parseCablingBlueprint('cables', text)).cables).toHaveLength(count)
+  })
+
+  it.each([
     ['ID,Termination A,Termination B\n1,e1,e2', 'All Data'],
     [JSON.stringify({ next: 'page2', results }), 'one page'],
+    [toPage(0, 3) + toPage(0, 3) + toPage(1, 3), 'put all pages into the file'],
   ])('are refused if incomplete: %#', async (text, message) => {
     await expect(parseCablingBlueprint('cables', text)).rejects.toThrow(message)
   })
