@@ -5,6 +5,7 @@ import {
   type DeviceField,
   type DeviceList,
   findDeviceField,
+  findDeviceFields,
   type ListedEntry,
   refuseFile,
 } from './device-list.ts'
@@ -17,11 +18,12 @@ const NO_HEADER =
 /** Parses a table with a header, whose other columns are ignored, or a plain list of addresses. */
 export function parseDeviceCsv(written: string): DeviceList {
   const text = normalizeSpaces(written)
-  for (const delimiter of CSV_DELIMITERS) {
-    const rows = splitCsvRows(text, delimiter)
-    const start = rows.findIndex(({ cells }) => isHeader(cells))
-    if (start >= 0) return readTable(rows[start]!, rows.slice(start + 1))
-  }
+  for (const isWanted of [isHeader, hasHostColumn])
+    for (const delimiter of CSV_DELIMITERS) {
+      const rows = splitCsvRows(text, delimiter)
+      const start = rows.findIndex(({ cells }) => isWanted(cells))
+      if (start >= 0) return readTable(rows[start]!, rows.slice(start + 1))
+    }
   const rows = splitCsvRows(text.replace(/[ \t]+#.*/g, ''), ',')
   // Another kind of file may hold secrets, which must not be quoted or looked up as names.
   const other = rows.find(({ cells }) => cells.length > 1 || !/^[\w[\]-]*[.:][\w.:/[\]-]+$/.test(cells[0]!))
@@ -33,8 +35,10 @@ export function parseDeviceCsv(written: string): DeviceList {
 const isHeader = (cells: readonly string[]) =>
   cells.some((cell) => findDeviceField(cell) === 'address' && !/[,;\t|]./.test(cell))
 
+const hasHostColumn = (cells: readonly string[]) => cells.some((cell) => /^host$/i.test(cell))
+
 function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
-  const fields = header.cells.map(findDeviceField)
+  const fields = findDeviceFields(header.cells)
   const heads = header.cells.map((head) => head.toLowerCase())
   const otherName = heads.findIndex((head) => /^(node ?name|caption|sysname)$/.test(head))
   if (otherName >= 0 && !fields.includes('name')) fields[otherName] = 'name'
@@ -49,7 +53,8 @@ function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
   }
   const list: DeviceList = { entries: [], mistakes: [] }
   // Files that were joined repeat the header.
-  for (const { line, cells } of rows.filter(({ cells }) => !isHeader(cells))) {
+  const isRepeat = ({ cells }: CsvRow) => isHeader(cells) || String(cells) === String(header.cells)
+  for (const { line, cells } of rows.filter((row) => !isRepeat(row))) {
     if (cells.length > fields.length || cells.some((cell) => cell.startsWith('"'))) {
       list.mistakes.push({
         line,
@@ -65,7 +70,7 @@ function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
     if (new Set(addresses.map((cell) => cell.split('/')[0])).size > 1)
       list.mistakes.push({ line, problem: 'two columns give different addresses. Remove or rename one' })
     const findCell = (head: RegExp) => cells[heads.findIndex((one) => head.test(one))]
-    const networkOs = findNetworkOs(findCell(/^(platform|os$)/))
+    const networkOs = findNetworkOs(findCell(/^(platform|os$)/) ?? findCell(/^device_type$/))
     const isInactive = isInactiveStatus(findCell(/^status/))
     list.entries.push({ ...entry, ...(networkOs && { networkOs }), ...(isExport && { isInactive }) })
   }

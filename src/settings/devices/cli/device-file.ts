@@ -6,6 +6,7 @@ import { parseDeviceCsv } from './device-csv.ts'
 import {
   type DeviceList,
   findDeviceField,
+  findDeviceFields,
   type ListedEntry,
   refuseFile,
   stripCodeFences,
@@ -40,10 +41,10 @@ async function parseDeviceYaml(text: string): Promise<DeviceList> {
 
   const readFields = (value: unknown, line: number): Omit<ListedEntry, 'line'> => {
     const fields: Omit<ListedEntry, 'line'> = {}
-    for (const [key, item] of Object.entries(
-      typeof value === 'object' ? (value ?? {}) : { address: value },
-    )) {
-      const field = findDeviceField(key)
+    const pairs = Object.entries(typeof value === 'object' ? (value ?? {}) : { address: value })
+    const found = findDeviceFields(pairs.map(([key]) => key))
+    for (const [i, [key, item]] of pairs.entries()) {
+      const field = found[i]
       if (!field) mistakes.push({ line, problem: describeUnknownKey(key) })
       else if (field in fields) mistakes.push({ line, problem: `the ${field} is given twice` })
       else if (typeof item === 'object' && item !== null)

@@ -39,6 +39,13 @@ export function findDeviceField(key: string): DeviceField | undefined {
   return (Object.keys(SPELLINGS) as DeviceField[]).find((field) => SPELLINGS[field].test(plain))
 }
 
+/** Like `findDeviceField`, for all keys of an entry. Where none is the address, `host` is, as in Netmiko. */
+export function findDeviceFields(keys: readonly string[]): (DeviceField | undefined)[] {
+  const fields = keys.map(findDeviceField)
+  const host = fields.includes('address') ? -1 : keys.findIndex((key) => /^host$/i.test(key))
+  return host < 0 ? fields : fields.with(host, 'address')
+}
+
 export const refuseFile = (problem: string, line?: number): DeviceList => ({
   entries: [],
   mistakes: [{ ...(line !== undefined && { line }), problem }],

@@ -13,6 +13,9 @@ test.each([
   'sep=;\nSwitches;;\n\n"Host Name";Site;IP Address;SNMP Port\n007;"a;\n""b""";10.1.0.1;1161,0\n;;;\n',
   '# exported\nPort\tIP\tName\n1161\t 10.1.0.1 \t007',
   '```csv\naddress,name,port\n10.1.0.1,007,1161\n```\n',
+  'host,name,port,role\n10.1.0.1,007,1161,host\nhost,name,port,role\n',
+  'host,ip,port\n007,10.1.0.1,1161\n',
+  '- { host: 10.1.0.1, name: "007", port: 1161 }\n',
   'port: 1161\ndevices:\n  - IP: 10.1.0.1\n    name: 007\n',
   'base: &base { port: 1161 }\ndevices:\n  - { <<: *base, address: 10.1.0.1, name: "007" }\n',
   '[{"address": "10.1.0.1", "name": "007", "port": 1161, "credential": null}]',
@@ -21,6 +24,11 @@ test.each([
     entries: [{ line: expect.any(Number), address: '10.1.0.1', name: '007', port: '1161' }],
     mistakes: [],
   })
+})
+
+test("reads Netmiko's columns", async () => {
+  const { entries } = await parseDeviceFile('device_type,host,username\ncisco_nxos,198.18.0.21,ops\n')
+  expect(entries).toEqual([{ line: 2, address: '198.18.0.21', networkOs: expect.stringMatching(/nxos/) }])
 })
 
 test('reads a plain list of addresses, with their lines', async () => {
