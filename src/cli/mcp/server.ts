@@ -3,7 +3,7 @@ import { StdioServerTransport, serveStdio } from '@modelcontextprotocol/server/s
 import { z } from 'zod'
 import { deriveQueryParameters, type RestParameter } from '../../base/grammar/rest-parameters.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../query/definitions/specs.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
@@ -51,14 +51,14 @@ function createServer(context: CommandContext): McpServer {
 
   for (const [name, spec] of Object.entries(QUERY_TOOLS)) {
     const description = `${spec.summary}. Same as: netq ${spec.usage}`
-    const inputSchema = buildParametersSchema(spec)
+    const inputSchema = allowNulls(buildParametersSchema(spec))
     server.registerTool(name, { description, inputSchema, annotations }, (values) => answer(spec, values))
   }
   server.registerTool(
     'describe_queries',
     {
       description: 'List all queries with a summary of each, or give the parameters of one query.',
-      inputSchema: z.strictObject({ query: queryName.optional() }),
+      inputSchema: allowNulls(z.strictObject({ query: queryName.optional() })),
       annotations,
     },
     ({ query }) => {
@@ -113,6 +113,12 @@ const queryCatalog: ReadonlyMap<string, QuerySpec> = new Map(
   listQuerySpecs(tables).map((spec) => [spec.name, spec]),
 )
 
+/** Clients in a strict mode send every argument, with null for those that are absent. */
+const omitNulls = (value: unknown): unknown =>
+  isJsonObject(value) ? Object.fromEntries(Object.entries(value).filter(([, item]) => item !== null)) : value
+
+const allowNulls = <Schema extends z.ZodType>(schema: Schema) => z.preprocess(omitNulls, schema)
+
 const valueSchema = z.union([z.string().max(MAX_VALUE_CHARS), z.number()])
 
 /**
@@ -120,7 +126,7 @@ const valueSchema = z.union([z.string().max(MAX_VALUE_CHARS), z.number()])
  * text. A record would put `propertyNames` into the schema, which Gemini refuses.
  */
 const anyParametersSchema = z.preprocess(
-  (value) => (typeof value === 'string' ? (parseJsonObject(value || '{}') ?? value) : (value ?? {})),
+  (value) => omitNulls(typeof value === 'string' ? (parseJsonObject(value || '{}') ?? value) : (value ?? {})),
   z.object({}).catchall(z.union([...valueSchema.options, z.boolean()])),
 )
 

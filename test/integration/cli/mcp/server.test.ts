@@ -57,6 +57,21 @@ it('offers every query of the REST API, with the same parameters', async () => {
   }
 })
 
+it('takes null for an argument that is absent', async () => {
+  await callTool(client, 'run_query', { query: 'agents', parameters: null })
+  await run('agents', { hostname: null })
+  await callTool(client, 'show_alerts', { hostname: null })
+  expect(netqd.requests.map(({ body }) => [body.question, body.hostname])).toEqual([
+    ['agents', undefined],
+    ['agents', undefined],
+    ['alerts', undefined],
+  ])
+  const { text } = await callTool(client, 'describe_queries', { query: null })
+  expect(JSON.parse(text)).toHaveProperty('agents')
+  const { tools } = await client.listTools()
+  expect(tools.find(({ name }) => name === 'trace').inputSchema.required).not.toHaveLength(0)
+})
+
 it('sends values as arguments of the named query, even if they spell a command', async () => {
   await run('macs', { hostname: 'decommission', vlan: 10, count: true })
   const args = { vlan: true, '1-4096': '10', count: true, json: true }
