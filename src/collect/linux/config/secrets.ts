@@ -6,6 +6,7 @@ const PUBLIC_COMMANDS = [
   /^(ip (ospf|rip|eigrp)|ipv6 ospf6) authentication key-?chain \S+$/,
   /^ip rip authentication mode (text|md5( auth-length \S+)?)$/,
   /^(ip|ipv6) prefix-list \S+ seq .*$/,
+  /^match ((large-|ext)?community|peer|src-peer|source-vrf) \S+( exact-match| any)?$/,
 ]
 /** FRR commands up to their secret. The words before it tell one line from another. */
 const COMMANDS_WITH_SECRET = [
@@ -18,8 +19,12 @@ const COMMANDS_WITH_SECRET = [
 const NAME_KEYWORDS: ReadonlySet<string> = new Set(
   `route-map prefix-list access-list filter-list distribute-list community-list standard expanded neighbor
   peer-group interface vrf view hostname call profile table-map unsuppress-map advertise-map exist-map
-  non-exist-map access-class address next-hop as-path comm-list pbr-map nexthop-group`.split(/\s+/),
+  non-exist-map access-class address next-hop as-path comm-list pbr-map nexthop-group large-comm-list
+  extended-comm-list nexthop-vrf`.split(/\s+/),
 )
+/** Pairs of those keywords, in which only the second has a name. */
+const KEYWORD_PAIR =
+  /(^| )(community-list (standard|expanded)|as-path access-list|(address|next-hop) prefix-list|import vrf route-map|\S+ interface peer-group)$/
 /** Anything may follow these. */
 const TEXT_KEYWORDS: readonly string[] = ['description', 'remark', 'banner', 'message']
 /** The SSH form of an RPKI cache has a user name and the paths of keys. */
@@ -35,9 +40,8 @@ export function maskFrrLine(line: string): string {
   let publicCount = 0
   for (let i = 0; i < words.length && !TEXT_KEYWORDS.includes(words[i]!); i++) {
     if (words[i]!.startsWith('snmp') || introducesSecret(words[i]!)) break
-    // In `neighbor swp1 interface peer-group A`, `interface` has no name.
-    const isFlag = words[i] === 'interface' && i > 0 && words[i + 1] === 'peer-group'
-    if (NAME_KEYWORDS.has(words[i]!) && !isFlag && words[i + 1] !== 'prefix-list') publicCount = ++i + 1
+    const isPair = KEYWORD_PAIR.test(words.slice(Math.max(0, i - 1), i + 2).join(' '))
+    if (NAME_KEYWORDS.has(words[i]!) && !isPair) publicCount = ++i + 1
   }
   const rest = words.slice(publicCount)
   return [...words.slice(0, publicCount), ...(rest.length > 0 ? [maskText(rest.join(' '))] : [])].join(' ')

@@ -122,6 +122,10 @@ describe('secrets', () => {
     expect(maskFrrLine(line)).not.toContain('S3')
   })
 
+  it.each(['standard', 'prefix-list', 'route-map'])('are masked for a peer group called %s', (name) => {
+    expect(maskFrrLine(`neighbor ${name} password S3`)).not.toContain('S3')
+  })
+
   it.each([
     ...['set community 65000:1', 'key chain K', 'key 1', 'route-map NO-AUTH permit 10'],
     ...['ip ospf authentication message-digest', 'rpki cache 192.0.2.1 323 preference 1'],
@@ -137,6 +141,9 @@ describe('secrets', () => {
       'ip rip authentication key-chain K',
       'match ip address PASS x',
     ],
+    ...['bgp community-list standard NO-PASS seq 5 permit 65001:666', 'match community NO-PASS exact-match'],
+    ...['bgp as-path access-list NO-PASS seq 5 deny .*', 'set large-comm-list NO-PASS delete'],
+    ...['neighbor auth peer-group', 'neighbor auth ebgp-multihop 2', 'neighbor 192.0.2.53 peer-group auth'],
   ])('are not suspected in "%s"', (line) => {
     expect(maskFrrLine(line)).toBe(line)
   })
