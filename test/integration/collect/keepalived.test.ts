@@ -15,6 +15,7 @@ ln -s unit /etc/systemd/system/multi-user.target.wants/keepalived.service
 config='vrrp_instance %s {\\ninterface lo\\nvirtual_router_id 7\\nvirtual_ipaddress { 192.0.2.1 }\\n}\\n'
 printf "$config" main >/etc/keepalived/keepalived.conf
 printf "$config" other >/etc/other.conf
+sed 's/^vrrp_instance.*/@main vrrp_instance first {\\n@^main vrrp_instance second {/' /etc/other.conf >/etc/ids.conf
 mkfifo started never
 printf '#!/bin/sh\\necho >started\\nread _ <never\\n' >keepalived
 chmod +x keepalived`
@@ -24,6 +25,10 @@ it.each([
   ['./keepalived -p /run/other.pid -nf /etc/other.conf', 'other backup'],
   ['echo 9999 >keepalived.pid; ./keepalived -p /run/other.pid', 'main backup'],
   ['echo 9999 >keepalived.pid; ./keepalived -p /run/other.pid -f /etc/other.conf', 'main stopped'],
+  ['./keepalived -f /etc/ids.conf -i main', 'first backup'],
+  ['./keepalived -nimain -f /etc/ids.conf', 'first backup'],
+  ['./keepalived --config-id=main -f /etc/ids.conf', 'first backup'],
+  ['./keepalived -f /etc/ids.conf -i spare', 'second backup'],
   ['unshare --net ./keepalived', 'main stopped'],
   ['unshare --pid --fork ./keepalived', 'main stopped'],
 ])('after `%s`, reports %s', (start, expected) => {

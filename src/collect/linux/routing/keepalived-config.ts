@@ -25,7 +25,7 @@ const DEFAULT_INTERVAL_S = 1
 /**
  * Parses keepalived.conf, whose includes must be expanded. An instance is reported as skipped if its
  * interface or its ID is missing, or comes from something other than a one-line `$NAME=value`.
- * @param configId selects the lines that start with `@`; keepalived uses the short hostname
+ * @param configId selects the lines that start with `@`; by default, keepalived uses the short hostname
  * @param findInterface returns the interface that has an address, for a unicast instance that names none
  */
 export function parseKeepalivedConfig(

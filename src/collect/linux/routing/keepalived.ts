@@ -11,12 +11,15 @@ import { parseKeepalivedConfig } from './keepalived-config.ts'
 
 const CONFIG_FILE = '/etc/keepalived/keepalived.conf'
 const PID_FILE = '/run/keepalived.pid'
+/** The options without a value, which may precede another in one word. */
+const FLAG_LETTERS = 'adlnxBCDGIPRVX'
 /** A backup that stops changes nothing in the kernel, so only a poll notices it. */
 const POLL_INTERVAL_MS = 5000
 
 /**
- * Prints the daemon's status, the hostname, the interfaces on one line, and the configuration without
- * passwords. keepalived reports its own state only on a signal, into a /tmp that the agent does not share.
+ * Prints the daemon's status, the hostname with any `--config-id`, the interfaces on one line, and the
+ * configuration without passwords. keepalived reports its own state only on a signal, into a /tmp that the
+ * agent does not share.
  *
  * A daemon with another pid file is found by name, in the agent's network and PID namespaces. The links in
  * /proc/<pid>/ns would need CAP_SYS_PTRACE. One with another configuration does not replace one that crashed.
@@ -37,16 +40,18 @@ export const keepalivedSource: ExecSource = {
   done < "\${1##*/}"
 }
 find_config() {
-  given=$(tr '\\0' ' ' < "$1/cmdline" | sed -nE 's/.* (-[a-zA-Z]*f ?|--use-file[= ])(\\/[^ ]+).*/\\2/p')
+  options=$(tr '\\0' ' ' < "$1/cmdline")
+  given_id=$(printf %s "$options" | sed -nE 's/.* (-[${FLAG_LETTERS}]*i ?|--config-id[= ])([^ ]+).*/\\2/p')
+  given=$(printf %s "$options" | sed -nE 's/.* (-[a-zA-Z]*f ?|--use-file[= ])(\\/[^ ]+).*/\\2/p')
   given=\${given:-$file}
 }
-file=${CONFIG_FILE} status=unused pid= comm=
+file=${CONFIG_FILE} status=unused pid= comm= id=
 [ ! -L /etc/systemd/system/multi-user.target.wants/keepalived.service ] || status=stopped
 [ ! -e ${PID_FILE} ] || { status=stopped; read -r pid < ${PID_FILE}; }
 read -r comm 2>/dev/null < "/proc/$pid/comm"
 if [ "$comm" = keepalived ]; then
   find_config "/proc/$pid"
-  status=running file=$given
+  status=running file=$given id=$given_id
 else
   for process in $(grep -lsx keepalived /proc/[0-9]*/comm); do
     process=\${process%/comm}
@@ -54,14 +59,14 @@ else
     ! grep -qsE '^NSpid:.[0-9]+[[:space:]][0-9]' $process/status || continue
     find_config $process
     [ -z "$pid" ] || [ "$given" = "$file" ] || continue
-    status=running file=$given
+    status=running file=$given id=$given_id
     break
   done
 fi
 [ -f "$file" ] || [ -n "$pid" ] || [ $status = running ] || exit 0
 read -r host < /proc/sys/kernel/hostname
 links=$(ip -d -j addr show) || exit
-printf '%s\\n' $status "\${host%%.*}" "$links"
+printf '%s\\n' $status "\${host%%.*} $id" "$links"
 [ ! -f "$file" ] || show "$file" 0`,
     {
       ...POLL_AFTER_LINK_CHANGE,
@@ -80,10 +85,11 @@ export class KeepalivedParser {
   private hasRun = false
   /** Stands in for a file that is gone, or that only the command line of a crashed daemon named. */
   private lastConfig = ''
+  private lastConfigId: string | undefined
 
   /** Parses the output of `keepalivedSource`. */
   parse(output = ''): Row[] {
-    const [status, hostname = '', links = '', ...lines] = output.split('\n')
+    const [status, names = '', links = '', ...lines] = output.split('\n')
     this.hasRun ||= status === 'running'
     if (output === '' || (status === 'unused' && !this.hasRun)) return []
     const interfaces = parseInterfaces(links)
@@ -91,10 +97,15 @@ export class KeepalivedParser {
     const listHolders = (ip: string) =>
       interfaces.filter(({ addresses }) => addresses.some((item) => getString(item, 'local') === ip))
     const config = lines.join('\n').trim() || this.lastConfig
-    if (status === 'running') this.lastConfig = config
+    const [hostname = '', givenId] = names.split(' ')
+    if (status === 'running') {
+      this.lastConfig = config
+      this.lastConfigId = givenId
+    }
+    const configId = this.lastConfigId || hostname
     if (status === 'running' && config === '')
       reportSkippedEntry(new Error('keepalived runs, but its configuration file was not found'))
-    return parseKeepalivedConfig(config, hostname, (ip) => listHolders(ip)[0]?.name).map((instance) => {
+    return parseKeepalivedConfig(config, configId, (ip) => listHolders(ip)[0]?.name).map((instance) => {
       const vrf = getVrf(instance.interface)
       const own = interfaces.find(({ name }) => name === instance.interface)
       const isUp = own?.flags.includes('LOWER_UP')
