@@ -16,12 +16,15 @@ const SCALARS = { localAs: `${MIB_2}.15.2.0` } as const
 
 const STANDARD_TABLE: BgpSource = {
   columns: defineColumns(`${MIB_2}.15.3.1`, { state: 2, admin: 3, remote_as: 9 }),
+  last_error: [`${MIB_2}.15.3.1.14`],
 }
 
 type PeerColumns = Readonly<Partial<Record<keyof BgpSource['columns'], SnmpColumn>>>
 
 const ESTABLISHED = 6
 const ADMIN_STOP = 1
+/** Cease, with the subcode Maximum Number of Prefixes Reached. */
+const PREFIX_LIMIT_ERROR = '6,1'
 /** Stands in for a 4-byte AS number where only two bytes fit. */
 const AS_TRANS = 23_456
 
@@ -41,9 +44,25 @@ async function readPeers(
     // Where BGP runs, a skipped walk could hide the first session.
     const isLikely = Boolean(localAs) && table !== FRR_TABLE
     const columns = await (isLikely ? mib.walk(table.columns) : mib.walkOptional(table.columns))
-    if (columns.state.size > 0) return parsePeers(table, columns, localAs)
+    if (columns.state.size > 0)
+      return parsePeers(table, columns, localAs, await readOverflowed(mib, table, columns))
   }
   return localAs === undefined ? NOT_PROVIDED : toReading(bgpTable, [])
+}
+
+/** Returns the indexes of the peers that are stopped because of the prefix limit, and not by an operator. */
+async function readOverflowed(
+  mib: MibReader,
+  { last_error: errors = [] }: BgpSource,
+  { admin }: PeerColumns,
+): Promise<ReadonlySet<string>> {
+  const stopped = [...(admin ?? [])].flatMap(([index, value]) => (value === ADMIN_STOP ? index : []))
+  const values = await mib.getMany(stopped.flatMap((index) => errors.map((column) => `${column}.${index}`)))
+  const listCodes = (i: number) =>
+    values
+      .slice(i * errors.length, (i + 1) * errors.length)
+      .flatMap((value) => toInteger(value) ?? [...(toBytes(value) ?? [])])
+  return new Set(stopped.filter((_, i) => listCodes(i).join() === PREFIX_LIMIT_ERROR))
 }
 
 function toAsn(value: MaybeValue): number | undefined {
@@ -59,7 +78,12 @@ function parsePeerAddress(arcs: readonly number[], value: MaybeValue): string | 
   return arcs.length === 4 ? formatAddress(arcs) : parseLastInetAddress(arcs, 0)
 }
 
-function parsePeers(table: BgpSource, columns: PeerColumns, localAs: MaybeValue): TableReading {
+function parsePeers(
+  table: BgpSource,
+  columns: PeerColumns,
+  localAs: MaybeValue,
+  overflowed: ReadonlySet<string>,
+): TableReading {
   let leftOut = 0
   const rows = [...columns.state!].flatMap(([index, value]) => {
     const arcs = toArcs(index)
@@ -74,13 +98,14 @@ function parsePeers(table: BgpSource, columns: PeerColumns, localAs: MaybeValue)
     // Some agents list a peer that has no IPv4 address as 0.0.0.0.
     if (peerName === undefined || state === undefined || isUnspecified(peerName)) return []
     const isDefault = table.default_instance === undefined || arcs[0] === table.default_instance
-    const isShutDown = columns.admin?.get(index) === ADMIN_STOP
+    const isShutDown = columns.admin?.get(index) === ADMIN_STOP && !overflowed.has(index)
     return {
       vrf: isDefault ? DEFAULT_VRF : toText(columns.vrf?.get(index)) || `instance-${arcs[0]}`,
       peerName,
       asn: toAsn(columns.local_as?.get(index)) ?? toAsn(localAs),
       peerAsn: toAsn(columns.remote_as?.get(index)),
       state: state === ESTABLISHED ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
+      ...(overflowed.has(index) && { reason: 'the prefix limit was exceeded' }),
     }
   })
   // Huawei has a row for each address family of a session, also for one that was not negotiated.

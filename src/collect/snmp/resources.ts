@@ -19,10 +19,10 @@ export const createResourceCatalog = (profile: MergedProfile): RowCatalog<Resour
     (['cpu', 'memory'] as const).flatMap((resource) =>
       profile[resource].map((source) => ({ ...source, resource })),
     ),
-    ({ percent, idle, used, free, total, unit, caches }) => ({
+    ({ percent, idle, used, free, total, unit, caches = [], shared, available }) => ({
       live: [percent, idle, used, free],
       fixed: [total, unit],
-      objects: caches,
+      objects: [...caches, shared, available].filter((oid) => oid !== undefined),
     }),
   )
 
@@ -64,12 +64,14 @@ function parseUsage(catalog: RowCatalog<ResourceSource>, row: CatalogRow<Resourc
   if (source.percent) return { percent: read(source.percent), totalBytes }
   if (source.idle) return { percent: 100 - read(source.idle), totalBytes }
   const used = source.used ? read(source.used) : total - read(source.free)
-  const cached = (source.caches ?? []).reduce(
-    (sum, oid) => sum + (toMeasurement(catalog.getObject(oid)) || 0),
-    0,
-  )
+  const readObject = (oid?: string) => (oid && toMeasurement(catalog.getObject(oid))) || 0
+  // net-snmp has 0 if the kernel lacks the figure.
+  const available = readObject(source.available)
+  if (available > 0 && available <= total) return { percent: 100 - (100 * available) / total, totalBytes }
+  const cached = (source.caches ?? []).reduce((sum, oid) => sum + readObject(oid), 0)
   // With caches of unknown size, a healthy system would seem full.
   if (source.caches && cached === 0) return { percent: Number.NaN, totalBytes }
   // Some agents have subtracted the caches already.
-  return { percent: (100 * (cached < used ? used - cached : used)) / total, totalBytes }
+  const reclaimable = cached < used ? Math.max(0, cached - readObject(source.shared)) : 0
+  return { percent: (100 * (used - reclaimable)) / total, totalBytes }
 }

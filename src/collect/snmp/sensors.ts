@@ -3,7 +3,7 @@
 import { type SensorSource, STATE_PATTERN } from '../../settings/devices/profile.ts'
 import type { SensorSample } from '../../stats/definitions/samples.ts'
 import { isRealReading } from '../../tables/host/sensor-devices.ts'
-import { sensorsTable } from '../../tables/host/sensors.ts'
+import { sensorsTable, UNMAPPED_STATE_MESSAGE } from '../../tables/host/sensors.ts'
 import type { TableReading } from '../driver.ts'
 import { NOT_PROVIDED, type PartialRow, toReading } from '../readings.ts'
 import type { CachedValue } from './cached-value.ts'
@@ -124,8 +124,8 @@ function parseSource(
 function parseState({ states }: SensorSource, value: MaybeValue): Verdict | undefined {
   if (!states || value === undefined) return undefined
   const text = toLowercaseText(value)
-  const rule =
-    Object.entries(states).find(([key]) => key.toLowerCase() === text)?.[1] ?? states.other ?? 'unknown'
+  const rule = Object.entries(states).find(([key]) => key.toLowerCase() === text)?.[1] ?? states.other
+  if (rule === undefined) return { state: 'absent', message: `${UNMAPPED_STATE_MESSAGE} "${text}"` }
   const [, state = '', reason = text] = STATE_PATTERN.exec(rule)!
   if (state === 'unknown') return { state: 'absent', message: 'its state is unknown' }
   return state === 'ok' ? { state } : { state, message: `its state is "${reason}"` }

@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { sensorsTable as table } from '../../tables/host/sensors.ts'
+import { sensorsTable as table, UNMAPPED_STATE_MESSAGE } from '../../tables/host/sensors.ts'
 import { createRowTest, UNDECIDED } from '../check-engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 
@@ -12,6 +12,8 @@ const createSensorTest = (name: string, ...types: string[]) =>
     { table, toSubject, fields: ['state'], where: (row) => types.includes(String(row.type)) },
     ({ state, message }, snapshot, hostname) => {
       if (state === 'ok') return undefined
+      if (String(message).startsWith(UNMAPPED_STATE_MESSAGE))
+        return { unknown: String(message), isAdvisory: true }
       // A chassis lists its empty slots too.
       if (state === 'absent' && snapshot.isPolled(hostname)) return UNDECIDED
       const reason = `${state}${message === null ? '' : `: ${message}`}`

@@ -80,6 +80,10 @@ const memorySchema = mapping({
   unit: optionalColumn,
   /** Single objects that count as used, but that the system can reclaim. */
   caches: listOf(oid).exactOptional(),
+  /** The part of the caches that it cannot reclaim, such as a tmpfs. */
+  shared: oid.exactOptional(),
+  /** The system's own figure, which replaces that estimate if the device has it. */
+  available: oid.exactOptional(),
 }).refine(
   ({ percent, used, free, total }) => percent ?? [used, free, total].filter(Boolean).length > 1,
   'give `percent`, or two of `used`, `free` and `total`',
@@ -92,6 +96,8 @@ const bgpSchema = mapping({
     ...{ admin: optionalColumn, local_as: optionalColumn, remote_as: optionalColumn },
     ...{ address: optionalColumn, interface: optionalColumn, vrf: optionalColumn },
   }),
+  /** The code and subcode of the last error: two columns of numbers, or one of two bytes. */
+  last_error: listOf(oid).exactOptional(),
   /** If the index starts with a routing instance: that of the default VRF. */
   default_instance: z.int().min(0).exactOptional(),
 })

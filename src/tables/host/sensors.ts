@@ -7,6 +7,9 @@ import { classifySensorDevice } from './sensor-devices.ts'
 
 const keys = ['type', 'name']
 
+/** Starts the `message` of an `absent` part for whose reported state the device's profile has no entry. */
+export const UNMAPPED_STATE_MESSAGE = 'its profile does not know the state'
+
 /**
  * Temperature sensors, fans, power supplies and voltage regulators. `state` is ok, high, crit, absent
  * (unreadable or unplugged) or bad (faulty, or a fan below its minimum speed). `message` gives the

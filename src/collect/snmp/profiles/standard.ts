@@ -41,6 +41,8 @@ export const ENVMON_STATES = {
 /** Arista and FRR implement the same draft of a second version of BGP4-MIB. */
 export const defineDraftBgpTable = (entry: string): BgpSource => ({
   columns: defineColumns(entry, { local_as: 7, remote_as: 10, admin: 12, state: 13 }),
+  // The next table has the error that was last sent.
+  last_error: [6, 7].map((column) => entry.replace(/2\.1$/, `3.1.${column}`)),
   default_instance: 1,
 })
 
@@ -57,16 +59,20 @@ export const IS_FIRST_ROW = { is: ['1'] }
 export const STANDARD_PROFILE: Omit<Profile, 'match'> = {
   cpu: [{ percent: PROCESSOR_LOAD, average: true }, { idle: toVendorOid('2021.11.11') }],
   memory: [
-    // net-snmp has the buffers and the page cache in rows 6 and 7.
+    // net-snmp has the buffers and the page cache in rows 6 and 7, and what is shared and available in 8 and 11.
     {
       ...STORAGE,
       where: [IS_FIRST_ROW, { oid: `${STORAGE_ENTRY}.3`, is: ['physical memory'] }],
       caches: [`${STORAGE.used}.6`, `${STORAGE.used}.7`],
+      shared: `${STORAGE.used}.8`,
+      available: `${STORAGE.total}.11`,
     },
     {
       ...defineVendorColumns('2021.4', { total: 5, free: 6 }),
       scale: 1024,
       caches: ['2021.4.14.0', '2021.4.15.0'].map(toVendorOid),
+      shared: toVendorOid('2021.4.13.0'),
+      available: toVendorOid('2021.4.27.0'),
     },
   ],
 }

@@ -64,6 +64,18 @@ it.each([
     { ...cores, ...storage({ 7: { 6: 700 } }) },
     [20, 28],
   ],
+  [
+    'what the device calls available',
+    8072,
+    { ...cores, ...storage({ 7: { 6: 700 }, 11: { 5: 30 } }) },
+    [20, 97],
+  ],
+  [
+    'shared memory as used',
+    8072,
+    { ...cores, ...storage({ 7: { 6: 700 }, 8: { 6: 600 }, 11: { 5: 0 } }) },
+    [20, 88],
+  ],
   ['no memory if the caches are unknown', 8072, { ...cores, ...storage({}) }, [20, undefined]],
   [
     'the busiest processor, and only the main pool',
@@ -103,6 +115,36 @@ it.each([
   ],
 ])('reads the BGP sessions of enterprise %i', async (vendor, objects, row) => {
   expect((await pollDevice(system(vendor), objects)).pick('bgp', 'vrf', 'peerName', 'state').join()).toBe(row)
+})
+
+it.each([
+  ['1.3.6.1.3.5.1.1', '1.1.4.10.0.0.9', (subcode) => ({ 6: 6, 7: subcode })],
+  [`${M}.15`, '10.0.0.9', (subcode) => ({ 14: Buffer.from([6, subcode]), 2: 1, 3: 1 })],
+])('tells a prefix limit from a shutdown in %s', async (mib, index, toColumns) => {
+  const poll = async (subcode: number) => {
+    const peers = index.startsWith('1.') ? table(`${mib}.2.1`, { [index]: { 12: 1, 13: 1 } }) : {}
+    const device = await pollDevice(system(8072), peers, table(`${mib}.3.1`, { [index]: toColumns(subcode) }))
+    return device.pick('bgp', 'state', 'reason').join()
+  }
+  expect([await poll(1), await poll(2)]).toEqual(['failed,the prefix limit was exceeded', 'shut down,'])
+})
+
+it('fails an Aruba supply without power, and names a state that its profile lacks', async () => {
+  const device = await pollDevice(
+    system('11.2.3.7.11'),
+    table(`${E}.11.2.14.11.5.1.55.1.1.1`, {
+      1: { 2: 1 },
+      2: { 2: 7 },
+      3: { 2: 8 },
+      4: { 2: 9 },
+      5: { 2: 10 },
+    }),
+    table(`${E}.11.2.14.11.5.1.54.2.1.1`, { 1: { 4: 2 } }),
+  )
+  expect(device.pick('sensors', 'name', 'state').join(' ')).toBe(
+    'fan1,bad psu2,bad psu3,bad psu4,bad psu5,absent',
+  )
+  expect(device.pick('sensors', 'message').join()).toContain('does not know the state "10"')
 })
 
 it('takes a CDP neighbor only for a port that hears no LLDP', async () => {
