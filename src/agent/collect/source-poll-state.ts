@@ -144,7 +144,8 @@ export class SourcePollState {
 
 /** Sources with the same key share one poll. */
 export function toSourceKey(source: TableSource): string {
-  if (source.kind === 'sysctl' || source.kind === 'bird') return JSON.stringify([source.kind, source.name])
+  if (source.kind === 'sysctl' || source.kind === 'bird' || source.kind === 'tcx')
+    return JSON.stringify([source.kind, source.name])
   if (source.kind === 'vty') return JSON.stringify([source.kind, source.daemon, source.command])
   return JSON.stringify([source.kind, source.kind === 'socket' ? [source.socket, source.path] : source.argv])
 }

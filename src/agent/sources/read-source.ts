@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { findExecutable } from '../../base/platform/native/spawn.ts'
+import { loadTcxLister } from '../../base/platform/native/tcx.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
 import {
   type ExecSource,
@@ -71,6 +72,7 @@ export async function readTableSource(
   if (source.kind === 'socket')
     return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
   try {
+    if (source.kind === 'tcx') return { kind: 'output', text: node.enter(await loadTcxLister()) }
     if (source.kind === 'exec') return await readExecSource(source, timeoutMs, signal, node)
     return { kind: 'output', text: node.enter(() => readSysctls(source.paths) + readProcFiles(source.files)) }
   } catch (error) {

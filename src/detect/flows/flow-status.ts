@@ -5,6 +5,7 @@ import { selectSourcePort } from '../../network/expectations/intent/rule-packets
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type { RuleProblem, RuleSource } from '../../network/expectations/intent/rule-parts.ts'
 import { isListening } from '../../network/expectations/socket-usage.ts'
+import { warnOfUnread } from '../../network/forwarding/bypasses.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/stop-traits.ts'
@@ -60,14 +61,14 @@ export function describeFlow(snapshot: NetworkState, evaluated: ProbedRule): Flo
     destinationPort: packet.port ? Number(packet.port) : undefined,
   }
   const sent = { source: source.interface && source.ip, destination: destination.ip, transport }
+  const { network } = findPaths(snapshot)
   const findPath = (verdict?: string) =>
-    traceSteps(findPaths(snapshot).network, source, sent).find(
-      (one) => one && one.end.verdict === (verdict ?? one.end.verdict),
-    )
+    traceSteps(network, source, sent).find((one) => one && one.end.verdict === (verdict ?? one.end.verdict))
   const path =
     (!problem?.isReply && problem?.stop?.verdict === 'dropped' && findPath('dropped')) || findPath()
+  const agentHops = path?.hops.filter(({ hostname }) => !network.isPolled(hostname))
   return {
-    ...classifyFlow(snapshot, evaluated, path),
+    ...classifyFlow(snapshot, evaluated, path && warnOfUnread(network, path, agentHops)),
     path: listDistinct([getEndpointName(source), ...(path?.hops ?? []).map(({ hostname }) => hostname)]),
     examplePath: {
       from: source.interface ? source.ip : source.hostname,

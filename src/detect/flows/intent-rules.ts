@@ -120,8 +120,8 @@ const listRuleHosts = ({ sources, destinations }: RulePlan) => [
 ]
 
 /** A rule for pings has been unknown across a gap since 0.3.0. */
-const isPartlySeen = ({ protocol }: IntentRule, { isAcrossGap }: RuleProblem): boolean =>
-  protocol !== undefined && isAcrossGap === true
+const isPartlySeen = ({ protocol }: IntentRule, { isAcrossGap, isBypassOnly }: RuleProblem): boolean =>
+  isBypassOnly ?? (protocol !== undefined && isAcrossGap === true)
 
 type HostFinding = readonly [hostname: string, finding: TestFinding]
 
@@ -222,6 +222,10 @@ function toRuleFinding(
     rule: name,
   }
   const claim = `${getEndpointName(source)} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}`
+  const isAdvisory =
+    rule.kind === 'never'
+      ? problems.every((one) => isPartlySeen(rule, one))
+      : isPartlySeen(rule, problems[0]!)
   const more = problems.some((other) => other.reason !== reason) ? ' (and similar)' : ''
   return {
     verdict,
@@ -236,7 +240,7 @@ function toRuleFinding(
     },
     listPairs: () => problems.flatMap((one) => listLostPairs(plan, one)),
     ...(problems.some(({ stop }) => stop && getTraits(stop).awaitsPoll) && { isPending: true }),
-    ...(isPartlySeen(rule, problems[0]!) && { isAdvisory: true }),
+    ...(isAdvisory && { isAdvisory: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
     ...(problems.some(({ stop }) => stop && getTraits(stop).isCutShort) && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.

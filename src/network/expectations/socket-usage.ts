@@ -3,6 +3,9 @@
 import { formatIp, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { MAX_SOCKET_ROWS, socketTable } from '../../tables/host/socket.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
+import { UNKNOWN_MARK } from '../filtering/marks.ts'
+import { isVirtualService, listVirtualServices } from '../filtering/virtual-services.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
@@ -70,7 +73,7 @@ export function listFlowAddresses(snapshot: NetworkState, baseline: Baseline): S
   return ips
 }
 
-/** Returns undefined unless the node reports all its listening ports. */
+/** Returns undefined unless the node reports all its listening ports, and for a service of IPVS. */
 export function isListening(
   snapshot: NetworkState,
   { hostname, ip }: FlowEndpoint,
@@ -81,7 +84,11 @@ export function isListening(
   const takesAddress = ({ address, peer }: Row) =>
     address === ip || (isIpv4 && address === '0.0.0.0') || (address === '::' && !(isIpv4 && peer === '::'))
   if (listRows('listen').some(({ row }) => row.port === port && takesAddress(row))) return true
-  return listRows('complete').length > 0 ? false : undefined
+  const ipvs = snapshot.findRows(rulesetTable, hostname, 'kind', 'ipvs').map(({ row }) => row)
+  const end = { protocol: 'tcp', ip, port, mark: UNKNOWN_MARK } as const
+  return listRows('complete').length > 0 && !isVirtualService(listVirtualServices(ipvs), end)
+    ? false
+    : undefined
 }
 
 /** Lists the nodes that have more ports in use than their summary holds. */

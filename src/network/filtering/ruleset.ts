@@ -6,6 +6,7 @@ import { type MssClamp, parseClamp } from './mss-clamps.ts'
 import { parseNftRule } from './nft-parser.ts'
 import type { Rule } from './rule.ts'
 import { parseTtlSetter, type SideEffect } from './side-effects.ts'
+import { listVirtualServices } from './virtual-services.ts'
 
 export interface Chain {
   /** As in the `filter` table, e.g. `nftables inet filter input`. */
@@ -43,6 +44,8 @@ export interface Ruleset {
   readonly sizeRules: readonly (readonly string[])[]
   readonly ttlSetters: readonly SideEffect[]
   readonly clamps: readonly MssClamp[]
+  /** Those of IPVS: see `virtual-services.ts`. */
+  readonly virtualServices: readonly string[]
   /** No rule tells apart two ports that lie between the same bounds. */
   listPortBounds(): number[]
   /** The destination ports that the rules name. Of a range, it has the ends. */
@@ -146,6 +149,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     ]),
     ttlSetters,
     clamps,
+    virtualServices: listVirtualServices(rows),
     listPortBounds: () => listPortBounds(texts),
     listDropped: () => listDropped(active),
     listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],

@@ -13,6 +13,7 @@ import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
 import { selectSideEffects } from '../filtering/side-effects.ts'
 import { memoizeByIdentity } from '../memo/identity-cache.ts'
+import { findBypass } from './bypasses.ts'
 import type { NetworkTables } from './network-tables.ts'
 import {
   getIpVersion,
@@ -192,8 +193,13 @@ export class NodeFilter {
     const seen = this.toFilterPacket(hook, place, before, choose)
     const listAddresses = () => this.listInterfaceAddresses(hook, place.at, before, place.egress)
     const result = evaluateHook(this.ruleset, hook, seen, listAddresses)
-    if (result.drop)
-      return { packet: before, warnings: [], stop: toDrop('filter-rule', this.describe(result.drop)) }
+    if (result.drop) {
+      const rule = this.describe(result.drop)
+      const bypass = findBypass(this.network, this.ruleset.virtualServices, place.at, before, seen)
+      return bypass
+        ? { packet: before, warnings: [pathWarnings.create('drop-bypassed', { ...rule, bypass })] }
+        : { packet: before, warnings: [], stop: toDrop('filter-rule', rule) }
+    }
     const { translation, doubt, rewrite, routeMark } = result
     const [guess, limit] = [result.guess, result.limit].map((rule) => rule && this.describe(rule))
     const warnings = doubt ? [pathWarnings.create('filter-unverified', this.describe(rewrite ?? doubt))] : []

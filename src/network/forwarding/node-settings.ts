@@ -1,7 +1,7 @@
 import { formatShortList } from '../../base/text/format/short-list.ts'
-import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
-import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { EBPF_PROGRAM, packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -18,6 +18,15 @@ const RULE_SUBJECTS: readonly string[] = ['nftables', 'iptables-legacy', 'ebtabl
 /** Says which of a node's rules its agent has no program to list, if any. */
 export const explainUnseenRules = (snapshot: NetworkState, hostname: string): string | undefined =>
   snapshot.listUnseenParts(hostname).find(({ subject }) => RULE_SUBJECTS.includes(subject))?.reason
+
+/** SONiC's management port is not on the ASIC. */
+const isFrontPort = (name: string | null): boolean => name !== null && !/^eth\d+$/.test(name)
+
+const isIngressProgram = ({ kind, name, hook }: Row): boolean =>
+  kind === 'xdp' || (name === EBPF_PROGRAM && hook === 'ingress')
+
+/** A path is not verified where it meets one of these anyway. Unknown marks would also raise alerts. */
+const UNMARKING_KINDS: readonly unknown[] = ['qdisc', 'tcx', 'asic']
 
 /** True if a row of the `filter` table is one of these base chains. */
 const isCollected = ({ kind, name }: Row, chains: readonly StoredRow[] = []): boolean =>
@@ -70,8 +79,36 @@ export class NodeSettings {
     )
     const isReported = Boolean(chains?.length || this.snapshot.rows(forwardingTable, hostname)?.length)
     return (
-      !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc' && !isCollected(row, chains))
+      !isReported ||
+      !filters ||
+      filters.some(({ row }) => !UNMARKING_KINDS.includes(row.kind) && !isCollected(row, chains))
     )
+  }
+
+  /**
+   * Lists the interfaces at which an eBPF program sees packets before netfilter does. Null stands for all. A
+   * netkit device exists to run such programs.
+   */
+  listProgramInterfaces(hostname: string): (Row[string] | undefined)[] {
+    const programs = (this.snapshot.rows(packetFilterTable, hostname) ?? []).filter(({ row }) =>
+      isIngressProgram(row),
+    )
+    const netkits = this.snapshot.findRows(linkTable, hostname, 'kind', 'netkit')
+    return [...programs, ...netkits].map(({ row }) => row.interface)
+  }
+
+  /** True if an eBPF program sees what an interface receives, also on its parent or a member of its bond. */
+  hasIngressProgram(hostname: string, name: string): boolean {
+    const attached = this.listProgramInterfaces(hostname)
+    if (attached.length === 0 || name === 'lo') return false
+    return [null, ...this.listStack(hostname, name)].some((one) => attached.includes(one))
+  }
+
+  /** Lists an interface, its parents, and the members of a bond among them. */
+  private listStack(hostname: string, name: string, depth = 0): string[] {
+    const link = depth < MAX_STACK_DEPTH ? this.snapshot.findLink(hostname, name) : undefined
+    if (typeof link?.parent === 'string') return [name, ...this.listStack(hostname, link.parent, depth + 1)]
+    return [name, ...toListItems(link?.members)]
   }
 
   /** False if `rp_filter` is known to look up its routes without the packet's mark. */
@@ -101,7 +138,8 @@ export class NodeSettings {
     const { hostname, inPort, inRouterIf, outRouterIf, outPort } = hop
     if (!this.snapshot.provides([rulesetTable, packetFilterTable], hostname))
       return findAccessListWarning(this.snapshot, hop)
-    const names = [inPort, inRouterIf, outRouterIf, outPort]
+    const parents = [inRouterIf, outRouterIf].map((name) => this.snapshot.findLink(hostname, name)?.parent)
+    const names: readonly unknown[] = [inPort, inRouterIf, outRouterIf, outPort, ...parents]
     const chains = this.snapshot.rows(rulesetTable, hostname)
     const listing = this.snapshot.rows(packetFilterTable, hostname)
     if (!(chains && listing) && this.snapshot.isFresh(hostname))
@@ -111,10 +149,15 @@ export class NodeSettings {
     const isEvaluated = (row: Row) =>
       !(isFrame && (row.family === 'bridge' || (isBridged && BRIDGED_HOOKS.includes(row.hook)))) &&
       isCollected(row, chains)
-    const filters = (listing ?? [])
-      .map(({ row }) => row)
+    const netkits = this.snapshot
+      .findRows(linkTable, hostname, 'kind', 'netkit')
+      .map(({ row }): Row => ({ kind: 'netkit', name: EBPF_PROGRAM, interface: row.interface! }))
+    const rows = [...(listing ?? []).map(({ row }) => row), ...netkits]
+    if (rows.some(({ kind }) => kind === 'asic') && [inPort, outPort].some(isFrontPort))
+      return pathWarnings.create('asic-unread', { hostname })
+    const filters = rows
       .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))
-      .filter((row) => !isEvaluated(row))
+      .filter((row) => row.kind !== 'asic' && !isEvaluated(row))
     const why = explainUnseenRules(this.snapshot, hostname)
     if (filters.length === 0) return why ? pathWarnings.create('filter-unseen', { hostname, why }) : undefined
     const dropping = filters.filter(({ drops }) => drops === 'all' || drops === 'some')

@@ -247,6 +247,10 @@ export const untraceableReasons = defineCatalog({
     { ...node, drop: safeTextSchema },
     (f) => `${f.drop}, but the network has just changed; waiting for the next poll of ${f.hostname}`,
   ),
+  'program-unknown': defineMessage(
+    { ...port, drop: safeTextSchema },
+    (f) => `${f.drop}, unless an eBPF program on ${f.hostname} ${f.interface} takes the packet`,
+  ),
   'no-history': defineMessage({ why: safeTextSchema }, (f) => `no history for this time: ${f.why}`),
   'not-replayed': defineMessage({}, () => 'not examined: the limit on changes or time was reached'),
   'paths-unlisted': defineMessage({}, () => 'the paths are too many, or none crosses the selected hosts'),
@@ -485,6 +489,18 @@ export const pathWarnings = defineCatalog({
   'filter-unverified': defineMessage(
     filterRule,
     (f) => `${f.hostname} has a rule that cannot be evaluated (${formatFilterRule(f)})`,
+  ),
+  'drop-bypassed': defineMessage(
+    { ...filterRule, bypass: safeTextSchema },
+    (f) => `a rule on ${f.hostname} drops the packet (${formatFilterRule(f)}), but ${f.bypass} may bypass it`,
+  ),
+  'ipvs-service': defineMessage(
+    { ...node, ip: safeNameSchema },
+    (f) => `${f.ip} is a virtual address of IPVS on ${f.hostname}, whose real servers are not known`,
+  ),
+  'asic-unread': defineMessage(
+    node,
+    (f) => `${f.hostname} runs SONiC, whose ASIC has ACLs and tables that netq does not read`,
   ),
   'resolution-doubtful': defineMessage(
     resolutionRule,

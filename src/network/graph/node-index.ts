@@ -24,6 +24,8 @@ export interface NodeFacts {
   readonly routedVnis: ReadonlyMap<string, number>
   /** True if an interface has a TTL below `AMPLE_TTL`. */
   readonly hasLowTtl: boolean
+  /** The interfaces whose eBPF programs may bypass its rules. */
+  readonly programInterfaces: readonly unknown[]
   /** Equal for nodes that select a table in the same way. */
   readonly ruleText: string
 }
@@ -38,15 +40,17 @@ export function readNodeFacts(network: ForwardingView, hostname: string): NodeFa
     type === 'vrf' ? [name, tableId] : [],
   )
   const rules = network.rowsIfKnown(ipRuleTable, hostname).map((row) => JSON.stringify(row))
+  const ruleset = network.getFilter(hostname)?.ruleset
   return {
     blocker: undefined,
-    ruleset: network.getFilter(hostname)?.ruleset,
+    ruleset,
     addresses: new Map(
       [...byIp].map(([ip, own]) => [ip, own.map((row) => links.get(`${row.interface}`)?.vrf)]),
     ),
     wireguardInterfaces: new Set(network.rowsIfKnown(wireguardTable, hostname).map((row) => row.interface)),
     routedVnis: mapRoutedVnis(network, hostname),
     hasLowTtl: network.rowsIfKnown(forwardingTable, hostname).some(hasLowTtl),
+    programInterfaces: ruleset ? network.settings.listProgramInterfaces(hostname) : [],
     ruleText: `${vrfs} ${rules} ${JSON.stringify(network.getRouter(hostname).marks)}`,
   }
 }
@@ -64,6 +68,7 @@ const NO_FACTS = {
   wireguardInterfaces: new Set(),
   routedVnis: new Map(),
   hasLowTtl: false,
+  programInterfaces: [],
 }
 
 /** The nodes and their states. They outlive a snapshot, so they hold nothing of one. */
@@ -157,6 +162,7 @@ export class NodeIndex {
       return `${name} ${isForwarding}`
     if (!ruleset) return ''
     const ports = this.network.settings.listSwitchPorts(node.hostname, name)
-    return `rules ${JSON.stringify([name, ...ports].map(ruleset.listInterfaceMatches))}`
+    const hasProgram = this.network.settings.hasIngressProgram(node.hostname, name)
+    return `${hasProgram ? 'program and ' : ''}rules ${JSON.stringify([name, ...ports].map(ruleset.listInterfaceMatches))}`
   }
 }

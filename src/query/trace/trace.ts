@@ -3,6 +3,7 @@ import { normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { sendFromBeyond, sendFromHost, sendFromOutside } from '../../network/forwarding/agentless-sender.ts'
 import { findReflectingPort } from '../../network/forwarding/bridge-ports.ts'
+import { doubtRoutingDrop, warnOfUnread } from '../../network/forwarding/bypasses.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
@@ -103,7 +104,7 @@ export async function traceForward(network: ForwardingView, request: TraceReques
   for (const path of generatePaths(network, resolved)) {
     isTruncated = path !== undefined && paths.length === MAX_PATHS
     if (isTruncated) break
-    if (path) paths.push(checkTtl(network, doubtUnprovenTunnel(path)))
+    if (path) paths.push(doubtRoutingDrop(network, checkTtl(network, doubtUnprovenTunnel(path))))
     const now = performance.now()
     if (now - lastYieldMs < TIME_SLICE_MS) continue
     isTruncated = readThreadCpuMs() - cpuStartMs > MAX_TRACE_CPU_MS || now - startedMs > MAX_TRACE_WALL_MS
@@ -113,16 +114,16 @@ export async function traceForward(network: ForwardingView, request: TraceReques
   }
   const distinct = new Map(paths.map((path) => [JSON.stringify([path.hops, path.end]), path]))
   const annotated = warnOfUnequalLengths([...distinct.values()]).map((path) =>
-    warnOfNeighbors(network, warnOfFilters(network, path, request.packet?.transport?.size)),
+    warnOfNeighbors(network, warnOfSize(warnOfUnread(network, path), request.packet?.transport?.size)),
   )
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
-function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): TracePath {
-  const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop, !path.packet) ?? [])
+function warnOfSize(path: TracePath, size = 0): TracePath {
   const mtu = getPathMtu(path) ?? Infinity
-  if (size > mtu) warnings.push(pathWarnings.create('exceeds-mtu', { size, mtu }))
-  return { ...path, ...warnings.reduce(addPathWarning, path) }
+  return size > mtu
+    ? { ...path, ...addPathWarning(path, pathWarnings.create('exceeds-mtu', { size, mtu })) }
+    : path
 }
 
 /** Names a port that reflects frames, and a router without an agent past which the path is not known. */

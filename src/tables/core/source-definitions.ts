@@ -115,6 +115,12 @@ export interface SysctlSource extends PollSchedule {
   readonly files?: readonly string[]
 }
 
+/** The tcx hooks with an eBPF program, as lines of `<interface> <direction>`, or the line `denied`. */
+export interface TcxSource extends PollSchedule {
+  readonly kind: 'tcx'
+  readonly name: string
+}
+
 /**
  * A command for an FRR daemon. The agent sends it over the daemon's vty socket, because starting vtysh costs
  * 37 ms of CPU. It falls back to vtysh where FRR runs elsewhere, such as in a container.
@@ -159,6 +165,7 @@ export type TableSource =
   | UnixHttpSource
   | NetlinkSource
   | SysctlSource
+  | TcxSource
 
 /** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
 export const POLL_EVERY_OTHER_CYCLE = { pollEvery: 2 }
@@ -237,7 +244,7 @@ export function formatExecCommand({ argv, scriptName }: ExecCommand): string {
 
 export function formatTableSource(source: TableSource): string {
   if (source.kind === 'sysctl') return `${source.name} sysctls`
-  if (source.kind === 'bird') return source.name
+  if (source.kind === 'bird' || source.kind === 'tcx') return source.name
   if (source.kind === 'socket') return `${source.name} ${source.path}`
   return formatExecCommand(source.kind === 'vty' ? toVtyshCommand(source) : source)
 }

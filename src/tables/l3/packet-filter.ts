@@ -9,6 +9,9 @@ import { type Column, changesOnly, type Table, type TableChange } from '../core/
  */
 export type DropExtent = 'all' | 'some' | 'none'
 
+/** The `name` of a `tc` or `tcx` row for the eBPF programs of a hook. */
+export const EBPF_PROGRAM = 'eBPF program'
+
 const dropped: Column = {
   header: 'Dropped',
   cell: ({ row }) => (row.dropped ? `${row.dropped}+` : String(row.dropped ?? '-')),
@@ -16,7 +19,8 @@ const dropped: Column = {
 
 /**
  * Everything that can drop packets regardless of the forwarding tables: the base chains of nftables and
- * iptables that can drop, tc filters, XDP programs, configured qdiscs, and default qdiscs while they drop.
+ * iptables that can drop, tc filters, XDP and tcx programs, SONiC's ASIC, configured qdiscs, and default
+ * qdiscs while they drop.
  * A null `interface` means all. `dropped` is the drop counter, rounded down to a power of ten.
  * `lossPercent` is set, in coarse steps, while a queue or a policer keeps dropping a part of its packets.
  */

@@ -6,6 +6,8 @@ import type { Table } from '../core/table.ts'
  * - `kind` is `nftables`, which includes iptables-nft, `iptables` for the legacy tables, or `ipset`. The
  *   `tableName` of an ipset is its type, such as `hash:net`. A `sysctl` chain stands for a setting that
  *   drops pings.
+ * - The set of the kind `ipvs` has the virtual services, as `tcp 10.96.0.1 443` or `fwmark 0x00000001`. An
+ *   address may be a prefix, and the port 0 stands for all.
  * - `hook` starts with `arp-` or `bridge-` in those families, so that no release takes it for an IP hook.
  * - `type` is `filter`, `route` or `nat` for a base chain, `chain` for any other, `set`, or `large-set`
  *   for a set whose elements exceed a limit.

@@ -2,6 +2,7 @@ import {
   defineExecSource,
   defineScriptSource,
   type ExecSource,
+  type JsonObject,
 } from '../../../tables/core/source-definitions.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
@@ -27,6 +28,7 @@ import {
   type TcFilterList,
   tcFilterSource,
 } from './traffic-control.ts'
+import { listSonicAsics, listTcPrograms, listTcxPrograms, sonicSource, tcxSource } from './unread-filters.ts'
 
 /** Not `interfaceSource`: tables that share a source wait for each other, and a ruleset can take seconds. */
 const xdpSource = defineExecSource(['ip', '-j', 'link', 'show'], { triggers: ['link'], isEventDriven: true })
@@ -51,16 +53,25 @@ export function createLinuxPacketFilterTable(): LinuxTableDefinition {
       tcFilterSource,
       xdpSource,
       legacyEbtablesSource,
+      tcxSource,
+      sonicSource,
     ],
-    parse: ([nftables, iptables, qdiscOutput, tcFilters, links, ebtables], at = Date.now()) => {
+    parse: (
+      [nftables, iptables, qdiscOutput, tcFilters, linkOutput, ebtables, tcx, sonic],
+      at = Date.now(),
+    ) => {
       const qdiscs = parseQdiscs(qdiscOutput)
       const tcLists = parseTcFilters(tcFilters)
-      const filters = [
+      const links = parseJsonObjects(linkOutput ?? '[]', xdpSource, ['ifname'])
+      const names = links.map(({ ifname }) => ifname)
+      const unread = [...listTcPrograms(tcLists), ...listTcxPrograms(tcx, names), ...listSonicAsics(sonic)]
+      const filters: PacketFilter[] = [
         ...[nftables, iptables].flatMap((output) => listDroppingChains(parseNetfilterChains(output))),
         ...listDroppingChains(parseEbtablesChains(ebtables)),
         ...qdiscs.filter(({ isRoot }) => isRoot).map(toQdiscFilter),
         ...tcLists.map((list) => toTcFilter(list, qdiscs)),
         ...listXdpPrograms(links),
+        ...unread.map((row) => ({ row })),
       ]
       const counted = filters.flatMap(({ row, counters }) =>
         counters ? [[toKey(row), counters] as const] : [],
@@ -191,8 +202,8 @@ function toTcFilter(
   }
 }
 
-function listXdpPrograms(output: string | undefined): PacketFilter[] {
-  return parseJsonObjects(output ?? '[]', xdpSource, ['ifname'])
+function listXdpPrograms(links: readonly JsonObject[]): PacketFilter[] {
+  return links
     .filter((link) => 'xdp' in link)
     .map((link) => {
       const name = getString(getObject(getObject(link, 'xdp'), 'prog'), 'name') ?? 'program'

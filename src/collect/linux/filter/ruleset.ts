@@ -9,6 +9,7 @@ import { maskFilterRule } from '../config/secrets.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
 import { ipsetSource, parseIpsets } from './ipset.ts'
+import { ipvsSource, parseVirtualServices } from './ipvs.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -72,8 +73,8 @@ const listPingChains = (output: string | undefined): Row[] =>
   }))
 
 export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
-  sources: [rulesetSource, legacyIptablesSource, ipsetSource, pingSource],
-  parse([output = '', legacy, ipsets = '', ping]) {
+  sources: [rulesetSource, legacyIptablesSource, ipsetSource, pingSource, ipvsSource],
+  parse([output = '', legacy, ipsets = '', ping, ipvs]) {
     const [full = '', terse] = output.split(/^# terse\n/m)
     const [listing = '', ...saved] = (terse ?? full).split(/^(?=# ip6?tables-nft-save$)/m)
     const chains = [
@@ -92,6 +93,7 @@ export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
     ]
     const rules = chains.flatMap((chain) => chain.rules.map(({ text }) => text))
     return applyLimits([
+      ...parseVirtualServices(ipvs),
       ...rows.filter((row) => used.has(`${row.kind} ${row.family} ${row.tableName}`)),
       ...parseIpsets(ipsets, rules),
       ...listPingChains(ping),

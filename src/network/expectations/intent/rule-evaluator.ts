@@ -56,6 +56,7 @@ export class RuleEvaluator {
   private readonly senders: SenderIndex
   private readonly packets: PacketSampler
   private readonly hasFilters: boolean
+  private readonly mayBypass: boolean
   private readonly deadline = new Deadline(MAX_DURATION_MS)
 
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
@@ -70,6 +71,11 @@ export class RuleEvaluator {
       snapshot.hostnames.some((hostname) => explainUnseenRules(snapshot, hostname)) ||
       snapshot.allRows(rulesetTable).length > 0 ||
       snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
+    this.mayBypass = this.context.graphs.nodes.facts
+      .values()
+      .some(
+        ({ ruleset, programInterfaces }) => programInterfaces.length > 0 || ruleset?.virtualServices.length,
+      )
   }
 
   /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
@@ -134,8 +140,10 @@ export class RuleEvaluator {
         const found = pairs.doubtSource(end, members) ?? evaluateNever(end, destination)
         if (!found) continue
         const problem = pairs.toProblem(found, members, destination, packet)
+        const transport = getTransport(packet.request)
+        const bypassed = this.mayBypass ? search.findBypassOnly(problem, transport) : undefined
         const isCertain = found.verdict !== 'failed' || !this.hasFilters
-        pairs.add(isCertain ? problem : search.confirmDelivery(problem, getTransport(packet.request)))
+        pairs.add(bypassed ?? (isCertain ? problem : search.confirmDelivery(problem, transport)))
         reported.addAll(members)
       }
       for (const [end, members] of coversAll

@@ -44,10 +44,22 @@ export class ViolationSearch {
   private readonly network: ForwardingView
   private readonly deadline: Deadline
   private remainingSteps = MAX_TRACE_STEPS
+  /** Why the last path that `trace` has left out may exist. */
+  private bypass: string | undefined
 
   constructor(network: ForwardingView, deadline: Deadline) {
     this.network = network
     this.deadline = deadline
+  }
+
+  /** Returns undefined unless rules drop all the problem's packets, and only a bypass lets some through. */
+  findBypassOnly(problem: RuleProblem, transport: Transport): RuleProblem | undefined {
+    this.bypass = undefined
+    for (const source of problem.listSources()) {
+      const [path] = this.trace(source, problem.example.destination.ip, transport)
+      if (path || this.isExhausted) return undefined
+    }
+    return this.toBypassOnly(problem)
   }
 
   /** @param problem has packets that the evaluator delivers */
@@ -67,6 +79,7 @@ export class ViolationSearch {
 
   /** Returns undefined if every packet of the problem's pairs is dropped, as their pings are. */
   confirmOthers(problem: RuleProblem): RuleProblem | undefined {
+    this.bypass = undefined
     for (const source of problem.listSources()) {
       const [path] = this.trace(source, problem.example.destination.ip, { protocol: 'any' })
       if (this.isExhausted) return toLimit(problem)
@@ -75,7 +88,7 @@ export class ViolationSearch {
       const reason = `pings are dropped, but other packets may ${node ? `pass the packet filter on ${node}` : 'take another route'}`
       return { ...problem, reason, example: { ...problem.example, source } }
     }
-    return undefined
+    return this.toBypassOnly(problem)
   }
 
   /** Looks for a packet that an entrance lets in. Returns undefined if there is none. */
@@ -96,10 +109,11 @@ export class ViolationSearch {
       return mayEnter(entrance, reached, stop) && (reached !== destination.ip || isForbidden(path))
     }
     const candidates: readonly Transport[] = service?.transports ?? [{ protocol: 'any' }]
+    this.bypass = undefined
     const source = problem
       .listSources()
       .find((one) => candidates.some((transport) => this.trace(one, ip, transport).some(mayArrive)))
-    if (!source) return this.isExhausted ? toLimit(problem) : undefined
+    if (!source) return this.isExhausted ? toLimit(problem) : this.toBypassOnly(problem)
     const found = { ...problem, example: { source, destination } }
     for (const transport of service?.transports ?? this.listTransports(hostname)) {
       const path = this.trace(source, ip, transport).find(
@@ -120,6 +134,11 @@ export class ViolationSearch {
     return { ...found, reason: `${hostname} may translate packets for ${ip}, so that they arrive` }
   }
 
+  private toBypassOnly({ stop: _, ...problem }: RuleProblem): RuleProblem | undefined {
+    const reason = this.bypass
+    return reason === undefined ? undefined : { ...problem, verdict: 'unknown', reason, isBypassOnly: true }
+  }
+
   private get isExhausted(): boolean {
     return this.remainingSteps < 0 || !this.deadline.hasTime()
   }
@@ -133,7 +152,7 @@ export class ViolationSearch {
     return [{ protocol: 'icmp' }, ...connections]
   }
 
-  /** Yields the paths that are not dropped, until the search is exhausted. */
+  /** Yields the paths that no rule drops, until the search is exhausted. */
   private *trace(source: RuleSource, destination: string, transport: Transport): Generator<TracePath> {
     const from = source.interface === undefined ? undefined : source.ip
     // A TTL protects nothing for certain, because a sender may choose another.
@@ -141,7 +160,10 @@ export class ViolationSearch {
     for (const path of followPaths(this.network, source, packet)) {
       this.remainingSteps--
       if (this.isExhausted) return
-      if (path && path.end.verdict !== 'dropped') yield path
+      if (!path || path.end.verdict === 'dropped') continue
+      const bypassed = path.warnings.find(({ code }) => code === 'drop-bypassed')
+      if (bypassed) this.bypass = bypassed.sentence
+      else yield path
     }
   }
 
