@@ -61,7 +61,7 @@ export function findBypass(
 
 /** The input hook is the only way to a node's sockets. A node port leads to a pod instead. */
 function mayAvoid({ hook, isReply, protocol, destinationPort: port }: FilterPacket): boolean {
-  if (!hook.endsWith('input')) return true
+  if (hook !== 'input' && hook !== 'bridge-input') return true
   if (isReply) return false
   return typeof port === 'number'
     ? port >= NODE_PORTS.first && port <= NODE_PORTS.last

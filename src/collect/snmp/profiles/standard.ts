@@ -59,7 +59,7 @@ export const IS_FIRST_ROW = { is: ['1'] }
 export const STANDARD_PROFILE: Omit<Profile, 'match'> = {
   cpu: [{ percent: PROCESSOR_LOAD, average: true }, { idle: toVendorOid('2021.11.11') }],
   memory: [
-    // net-snmp has the buffers and the page cache in rows 6 and 7, and what is shared and available in 8 and 11.
+    // net-snmp has buffers, page cache, shared and available memory in rows 6, 7, 8 and 11.
     {
       ...STORAGE,
       where: [IS_FIRST_ROW, { oid: `${STORAGE_ENTRY}.3`, is: ['physical memory'] }],
