@@ -20,7 +20,7 @@ const TRANSLATIONS = [
   '设备A|本端A|设备B|对端B|状态|已连接',
 ]
 
-const toLetters = (text: string): string => text.toLowerCase().replace(/\P{L}/gu, '')
+const toLetters = (text: string): string => text.normalize('NFKC').toLowerCase().replace(/\P{L}/gu, '')
 
 const ENGLISH_BY_TERM = new Map(
   TRANSLATIONS.flatMap((line) => line.split('|').map((term, i) => [toLetters(term), ENGLISH_TERMS[i]!])),

@@ -70,7 +70,7 @@ function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
     if (new Set(addresses.map((cell) => cell.split('/')[0])).size > 1)
       list.mistakes.push({ line, problem: 'two columns give different addresses. Remove or rename one' })
     const findCell = (head: RegExp) => cells[heads.findIndex((one) => head.test(one))]
-    const networkOs = findNetworkOs(findCell(/^(platform|os$)/) ?? findCell(/^device_type$/))
+    const networkOs = findNetworkOs(findCell(/^(platform|os$)/) ?? findCell(/^device.?type$/))
     const isInactive = isInactiveStatus(findCell(/^status/))
     list.entries.push({ ...entry, ...(networkOs && { networkOs }), ...(isExport && { isInactive }) })
   }
