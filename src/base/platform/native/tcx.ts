@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { loadKoffi, loadLibc } from './ffi.ts'
 
 const BPF_SYSCALLS: Readonly<Record<string, number>> = { x64: 321, arm64: 280 }
@@ -14,6 +13,11 @@ const DENIED_ERRNOS: readonly number[] = [1, 13, 38]
 /** Prints `<interface> <direction>` for each tcx hook that has a program, or `denied`. */
 type TcxLister = () => string
 
+interface InterfaceName {
+  readonly index: number
+  readonly name: string
+}
+
 let lister: Promise<TcxLister> | undefined
 
 /** Netlink does not show tcx programs. The query needs CAP_NET_ADMIN, and a sandbox that allows bpf(2). */
@@ -25,11 +29,21 @@ export function loadTcxLister(): Promise<TcxLister> {
 async function createLister(): Promise<TcxLister> {
   const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
   const syscall = libc.func('syscall', 'long', ['long', 'int', 'void *', 'uint32_t'])
-  const findIndex = libc.func('uint32_t if_nametoindex(const char *name)')
+  const entry = ffi.struct({ index: 'uint32_t', name: 'const char *' })
+  const openList = libc.func('void *if_nameindex()')
+  const freeList = libc.func('void if_freenameindex(void *list)')
+  const listInterfaces = (): InterfaceName[] => {
+    const list = openList()
+    if (!list) throw new Error(`cannot list the interfaces (errno ${ffi.errno()})`)
+    const decode = (i: number): InterfaceName => ffi.decode(list, i * ffi.sizeof(entry), entry)
+    const names: InterfaceName[] = []
+    for (let next = decode(0); next.index !== 0; next = decode(names.length)) names.push(next)
+    freeList(list)
+    return names
+  }
   return () => {
     let text = ''
-    for (const [, name] of readFileSync('/proc/thread-self/net/dev', 'utf8').matchAll(/^ *([^\s:]+):/gm)) {
-      const index: number = findIndex(name)
+    for (const { index, name } of listInterfaces()) {
       for (const [direction, type] of Object.entries(ATTACH_TYPES)) {
         const query = new Uint32Array(QUERY_WORDS)
         query.set([index, type])
