@@ -9,6 +9,7 @@ import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import { AWAITING_FIRST_POLL } from '../../../../src/poller/definitions/poll-status.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { inventoryBriefTable, osTable } from '../../../../src/tables/host/inventory.ts'
+import { UNMAPPED_STATE_MESSAGE } from '../../../../src/tables/host/sensors.ts'
 import { bgpDetailsTable } from '../../../../src/tables/routing/bgp.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
@@ -295,4 +296,19 @@ describe('the monitor', () => {
       undecided: [['spine01', ['Ethernet9']]],
     })
   })
+})
+
+it('a part whose state its profile does not know is listed, and fails no check', async () => {
+  const supply = { type: 'psu', description: null }
+  const network = poll(leafSpine(), 'spine01', ['link', 'sensors'])
+    .put('sensors', 'spine01', { ...supply, name: 'psu1', state: 'ok', message: null })
+    .put('sensors', 'spine01', {
+      ...supply,
+      name: 'psu2',
+      state: 'absent',
+      message: `${UNMAPPED_STATE_MESSAGE} 10`,
+    })
+  const result = await query(network, 'check-sensors', 'spine01')
+  expect(result.verdict).toBe('passed')
+  expect(JSON.stringify(result)).toContain('does not know the state 10')
 })
