@@ -55,10 +55,19 @@ export function* decodeNetlinkMessages(bytes: Buffer, names: KernelNameResolver)
 /** NFT_MSG_DELRULE. Lower types concern tables, chains and rules; higher ones sets and other objects. */
 const LAST_NFT_RULE_TYPE = 8
 
-/** Returns true if nftables messages report more than set elements, which can change constantly. */
+/** Every message starts with the name of its table, after the headers of netlink, netfilter and the attribute. */
+const NFT_TABLE_OFFSET = 24
+const KUBE_PROXY_TABLE = 'kube-proxy\0'
+
+/**
+ * Returns true if nftables messages report more than set elements, which can change constantly. The elements
+ * of kube-proxy count, because they are its services.
+ */
 export function hasRulesetChange(bytes: Buffer): boolean {
   for (let offset = 0; offset + 16 <= bytes.length; ) {
     if ((bytes.readUInt16LE(offset + 4) & 0xff) <= LAST_NFT_RULE_TYPE) return true
+    const start = offset + NFT_TABLE_OFFSET
+    if (bytes.toString('latin1', start, start + KUBE_PROXY_TABLE.length) === KUBE_PROXY_TABLE) return true
     offset += Math.max(16, (bytes.readUInt32LE(offset) + 3) & ~3)
   }
   return false

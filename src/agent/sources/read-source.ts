@@ -55,6 +55,7 @@ async function readExecSource(
     : await execCommand(source, timeoutMs, signal, undefined, node)
   if (result.kind === 'absent' && subject && (await mayHaveSubject(subject, node)))
     return { kind: 'absent', unseen: subject }
+  if (source.condense && result.kind === 'output') return { ...result, text: source.condense(result.text) }
   if (!mayNameTimeDaemon || result.kind !== 'output') return result
   return { kind: 'output', text: await appendTimeDaemonReply(result.text, signal) }
 }

@@ -1,13 +1,15 @@
+import type { KubeServices } from './kube-services.ts'
 import { joinMarks, UNKNOWN_MARK } from './marks.ts'
 import {
   type FilterPacket,
+  type FoundRules,
   matchAll,
   type NatAction,
   type Rule,
   type RuleAction,
   type RuleRef,
 } from './rule.ts'
-import type { BaseChain, Chain } from './ruleset.ts'
+import type { BaseChain, Chain, ChainLookup } from './ruleset.ts'
 
 type Verdict =
   | { readonly type: 'accept' | 'drop' }
@@ -28,6 +30,13 @@ interface Way {
 interface Ending extends Way {
   readonly action: RuleAction
   readonly by: RuleRef
+}
+
+/** What the chains of one evaluation share. */
+interface Evaluation {
+  /** The endings of each chain, by the marks that entered it. */
+  readonly known: Map<Chain, Map<string, readonly Ending[]>>
+  readonly services: KubeServices | undefined
 }
 
 /** Protects the stack. nftables allows 16 levels, but legacy iptables has no limit. */
@@ -54,10 +63,10 @@ const joinWays = (a: Way | undefined, b: Way | undefined): Way | undefined =>
   a && b ? { packet: joinPackets(a.packet, b.packet), doubt: b.doubt && a.doubt } : (a ?? b)
 
 /** Runs a base chain. The verdict is certain only if every path through the undecided rules has it. */
-export function evaluateChain(base: BaseChain, first: FilterPacket): ChainVerdict {
+export function evaluateChain(base: BaseChain, first: FilterPacket, services?: KubeServices): ChainVerdict {
   const type = base.hasDropPolicy ? 'drop' : 'accept'
   const policy = { action: { type }, by: { chain: base.name, rule: `policy ${type}` } } as const
-  const endings = listEndings(base, first, new Map(), 0).map((ending) =>
+  const endings = listEndings(base, first, { known: new Map(), services }, 0).map((ending) =>
     ending.action.type === 'return' ? { ...ending, ...policy } : ending,
   )
   const last = endings.find(({ doubt }) => !doubt) ?? endings.at(-1)!
@@ -72,13 +81,28 @@ export function evaluateChain(base: BaseChain, first: FilterPacket): ChainVerdic
   return { type: 'unknown', by: culprit, mayRewrite, endings, packet }
 }
 
+/** Returns the chains of a table together with those that a lookup in one of them has found. */
+function addChains({ name: owner, siblings }: Chain, { findChain }: FoundRules): ChainLookup {
+  const table = owner.slice(0, owner.lastIndexOf(' '))
+  const added = new Map<string, Chain>()
+  const chains: ChainLookup = {
+    get(name) {
+      const rules = findChain(name)
+      if (rules && !added.has(name)) added.set(name, { name: `${table} ${name}`, rules, siblings: chains })
+      return added.get(name) ?? siblings.get(name)
+    },
+  }
+  return chains
+}
+
 /** Lists at most two endings of each kind: a doubtful one, and the one that remains if no doubt matches. */
 function listEndings(
   chain: Chain,
   first: FilterPacket,
-  known: Map<Chain, Map<string, readonly Ending[]>>,
+  evaluation: Evaluation,
   depth: number,
 ): readonly Ending[] {
+  const { known, services } = evaluation
   const endings = new Map<string, Ending>()
   const add = (ending: Ending) => {
     const key = `${toKind(ending)} ${ending.doubt === undefined}`
@@ -89,8 +113,7 @@ function listEndings(
     const isUnmodeled = UNMODELED_TYPES.includes(action.type)
     return { action, by, doubt: undefined, packet: isUnmodeled ? { ...packet, mark: UNKNOWN_MARK } : packet }
   }
-  const enter = (name: string, by: RuleRef, packet: FilterPacket): readonly Ending[] => {
-    const target = chain.siblings.get(name)
+  const enter = (target: Chain | undefined, by: RuleRef, packet: FilterPacket): readonly Ending[] => {
     // The agent leaves out the chains past its limit.
     if (!target || depth >= MAX_JUMP_DEPTH) return [toEnding(LIMIT, by, packet)]
     if (target.rules.length === 0) return [toEnding({ type: 'return' }, by, packet)]
@@ -100,16 +123,21 @@ function listEndings(
     if (byMarks.has(key)) return byMarks.get(key)!
     // The kernel refuses a cycle, but an agent can report one.
     byMarks.set(key, [toEnding(LIMIT, by, packet)])
-    if (byMarks.size <= MAX_MARKS_PER_CHAIN) byMarks.set(key, listEndings(target, packet, known, depth + 1))
+    if (byMarks.size <= MAX_MARKS_PER_CHAIN)
+      byMarks.set(key, listEndings(target, packet, evaluation, depth + 1))
     return byMarks.get(key)!
   }
   /** Returns what goes on to the next rule. */
-  const apply = ({ text, action }: Rule, { packet, doubt }: Way): Way | undefined => {
-    if (action.type === 'set') return run(action.rest, { packet: action.update(packet), doubt })
+  const apply = ({ text, action }: Rule, { packet, doubt }: Way, chains: ChainLookup): Way | undefined => {
+    if (action.type === 'set') return run(action.rest, { packet: action.update(packet), doubt }, chains)
+    if (action.type === 'lookup') {
+      const found = action.find(packet, services)
+      return run(found.rules, { packet, doubt }, addChains(chain, found))
+    }
     const by = { chain: chain.name, rule: text }
     let next: Way | undefined
     for (const found of 'chain' in action
-      ? enter(action.chain, by, packet)
+      ? enter(chains.get(action.chain), by, packet)
       : [toEnding(action, by, packet)]) {
       const ending = { ...found, doubt: doubt ?? found.doubt }
       if (action.type === 'jump' && ending.action.type === 'return') next = joinWays(next, ending)
@@ -117,18 +145,18 @@ function listEndings(
     }
     return next
   }
-  const run = (rules: readonly Rule[], start: Way): Way | undefined => {
+  const run = (rules: readonly Rule[], start: Way, chains: ChainLookup): Way | undefined => {
     let way: Way | undefined = start
     for (const rule of rules) {
       const isMatch = matchAll(rule.conditions, way.packet)
       if (isMatch === false) continue
       const doubt: RuleRef = way.doubt ?? { chain: chain.name, rule: rule.text }
-      way = isMatch ? apply(rule, way) : joinWays(way, apply(rule, { ...way, doubt }))
+      way = isMatch ? apply(rule, way, chains) : joinWays(way, apply(rule, { ...way, doubt }, chains))
       if (!way) break
     }
     return way
   }
-  const rest = run(chain.rules, { packet: first, doubt: undefined })
+  const rest = run(chain.rules, { packet: first, doubt: undefined }, chain.siblings)
   if (rest) add({ ...rest, action: { type: 'return' }, by: { chain: chain.name, rule: '' } })
   return [...endings.values()]
 }

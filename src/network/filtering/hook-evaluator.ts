@@ -68,11 +68,8 @@ export function evaluateHook(
     const isStateless = isEarly || !isIpHook(hook) || before.isUntracked === undefined
     const state = isStateless ? undefined : before.isUntracked ? 'untracked' : before.state
     // At egress, the length includes the link-layer header.
-    const verdict = evaluateChain(chain, {
-      ...before,
-      state,
-      size: hook === 'egress' ? undefined : before.size,
-    })
+    const size = hook === 'egress' ? undefined : before.size
+    const verdict = evaluateChain(chain, { ...before, state, size }, ruleset.services)
     const { mark, connectionMark } = verdict.packet
     // `notrack` comes too late for a packet that has its connection.
     const { isUntracked } = isEarly || !isIpHook(hook) ? verdict.packet : before

@@ -144,6 +144,10 @@ const OPTIONS = new Map<string, OptionParser>([
   ['statistic --probability', ([share]) => matchSometimes(Number(share) >= 1, Number(share) === 0)],
   ['statistic --every', ([count]) => matchSometimes(count === '1')],
   ['-f', () => hasExtension],
+  // These count or remember a packet, and match every one.
+  ...['nfacct --nfacct-name', ...['set', 'name', 'mask', 'rsource'].map((name) => `recent --${name}`)].map(
+    (key) => [key, ALWAYS] as const,
+  ),
   ...['statistic --mode', 'statistic --packet', 'comment --comment'].map((key) => [key, ALWAYS] as const),
 ])
 const KNOWN_EXTENSIONS = new Set(['set', ...OPTIONS.keys().map((key) => key.split(' ')[0])])

@@ -1,4 +1,6 @@
 import { formatIp, isRoutable } from '../../base/text/net/ip.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { getEndpointIp } from '../../tables/l3/kube-proxy/service-rules.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { evaluateChain } from './chain-evaluator.ts'
 import { UNKNOWN_MARK } from './marks.ts'
@@ -24,7 +26,10 @@ const ANY_PACKET = {
 
 const known = new IdentityCache<Ruleset, Map<string, readonly NatEntrance[]>>()
 
-/** @param own the node's addresses of this IP version */
+/**
+ * Of the Kubernetes services, it lists only the node ports: see `listServiceEntrances`.
+ * @param own the node's addresses of this IP version
+ */
 export function listNatEntrances(
   ruleset: Ruleset,
   version: 4 | 6,
@@ -36,8 +41,16 @@ export function listNatEntrances(
   return byAddresses.get(key)!
 }
 
+/** Reads the entrances from the rows, since a walk through the rules of 5,000 services takes seconds. */
+export function listServiceEntrances({ services }: Ruleset): NatEntrance[] {
+  return (services?.listRows() ?? []).flatMap(({ address, endpoints, localEndpoints }) => {
+    const targets = [...toListItems(endpoints), ...toListItems(localEndpoints)].map(getEndpointIp)
+    return typeof address === 'string' && targets.length > 0 ? { ip: address, isLocal: false, targets } : []
+  })
+}
+
 function findEntrances(
-  { hooks, addressBounds }: Ruleset,
+  { hooks, listedBounds, services }: Ruleset,
   version: 4 | 6,
   own: readonly string[],
 ): NatEntrance[] {
@@ -53,7 +66,7 @@ function findEntrances(
       isLocal: (one) => own.includes(one),
     }
     const targets = chains.flatMap((chain) => {
-      const verdict = evaluateChain(chain, packet)
+      const verdict = evaluateChain(chain, packet, services)
       const actions =
         verdict.type === 'unknown'
           ? verdict.endings.map(({ action }) => action)
@@ -68,10 +81,11 @@ function findEntrances(
     return { ip, isLocal: own.includes(ip), targets: [...new Set(targets)] }
   }
   const length = version === 4 ? 32 : 128
-  const samples = (chains.length > 0 ? addressBounds : [])
+  const samples = (chains.length > 0 ? listedBounds : [])
     .filter((bits) => bits < 1n << BigInt(length) && bits >= 1n << 32n === (version === 6))
     .map((bits) => ({ version, bits, length }))
-    .flatMap((address) => (isRoutable(address) ? toEntrance(formatIp(address)) : []))
+    .flatMap((address) => (isRoutable(address) ? formatIp(address) : []))
+    .map(toEntrance)
   // A rule that names no destination translates them all, and the node's own addresses stand for those.
   const common = String(toEntrance(UNNAMED_ADDRESSES[version]).targets)
   const named = samples.filter(({ isLocal, targets }) => !isLocal && String(targets) !== common)

@@ -1,4 +1,5 @@
 import type { Chooser } from './choices.ts'
+import type { KubeServices } from './kube-services.ts'
 import type { Mark } from './marks.ts'
 
 /** Undefined if the collected data cannot tell. */
@@ -94,7 +95,15 @@ export type RuleAction =
   | { readonly type: 'opaque' | 'rewrite' | 'limit' }
   /** Changes a mark or the tracking. `rest` is the remainder of the rule. */
   | { readonly type: 'set'; readonly update: PacketUpdate; readonly rest: readonly Rule[] }
+  /** Stands for the rules of the Kubernetes services that a packet may be for. */
+  | { readonly type: 'lookup'; find(packet: FilterPacket, services: KubeServices | undefined): FoundRules }
   | NatAction
+
+/** Rules to run in place of a lookup, and the chains that only they lead to. */
+export interface FoundRules {
+  readonly rules: readonly Rule[]
+  findChain(name: string): readonly Rule[] | undefined
+}
 
 /** A rule that decides something. One with a verdict map becomes a rule per element. */
 export interface Rule {

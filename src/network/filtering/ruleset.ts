@@ -2,6 +2,8 @@ import { memoizeText } from '../../base/text/text-cache.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { parseAddresses } from './fields.ts'
 import { parseIptablesRule } from './iptables-parser.ts'
+import { parseServiceLookup } from './kube-lookup.ts'
+import type { KubeServices } from './kube-services.ts'
 import { type MssClamp, parseClamp } from './mss-clamps.ts'
 import { parseNftRule } from './nft-parser.ts'
 import type { Rule } from './rule.ts'
@@ -13,10 +15,13 @@ export interface Chain {
   readonly name: string
   readonly rules: readonly Rule[]
   /** The chains of the same table. */
-  readonly siblings: ReadonlyMap<string, Chain>
+  readonly siblings: ChainLookup
 }
 
+export type ChainLookup = Pick<ReadonlyMap<string, Chain>, 'get'>
+
 export interface BaseChain extends Chain {
+  readonly siblings: ReadonlyMap<string, Chain>
   readonly family: string
   readonly isNat: boolean
   /** True if the node routes its own packet again when the chain changes its mark. */
@@ -34,6 +39,8 @@ export interface Ruleset {
   /** The names of all base chains. */
   readonly names: ReadonlySet<string>
   readonly hasNat: boolean
+  /** The rows that the agent made of kube-proxy's rules, if they are known: see `addServices`. */
+  readonly services?: KubeServices
   /** True if a rule may set a packet's mark. */
   readonly setsMarks: boolean
   /** True if a rule may mark a connection, or exempt a packet from tracking. */
@@ -54,6 +61,8 @@ export interface Ruleset {
   listDropped(): { readonly sources: string[]; readonly destinations: string[] }
   /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
   readonly addressBounds: readonly bigint[]
+  /** Like `addressBounds`, without the addresses of `services`. */
+  readonly listedBounds: readonly bigint[]
   /** Like `addressBounds`, without the addresses that are only banned. */
   listAllowedBounds(): bigint[]
   /** Equal for equal bounds. */
@@ -103,7 +112,9 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     const siblings = new Map<string, Chain>()
     for (const row of chains) {
       const rules = Array.isArray(row.entries)
-        ? omitNestedRules(toListItems(row.entries)).flatMap(parse).map(applyLimit)
+        ? omitNestedRules(toListItems(row.entries))
+            .flatMap((text) => parseServiceLookup(text, row, findSet) ?? parse(text))
+            .map(applyLimit)
         : UNREPORTED_RULES
       clamps.push(...toListItems(row.entries).flatMap((text) => parseClamp(text, row, parse) ?? []))
       ttlSetters.push(...toListItems(row.entries).flatMap((text) => parseTtlSetter(text, row, parse) ?? []))
@@ -133,6 +144,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const sized = texts.filter((text) => SIZE_MATCH.test(text) && !OTHER_PROTOCOL_MATCH.test(text))
   return {
     addressBounds,
+    listedBounds: addressBounds,
     listAllowedBounds: () => listAllowedBounds(rows),
     addressKey: addressBounds.join(),
     digest,
@@ -198,7 +210,7 @@ function listMatchedAddresses(rules: readonly string[], side: 's' | 'd'): string
     .flatMap(([, nft, iptables, value]) => ((nft ?? iptables) === side ? value!.split(/[{,\s]+/) : []))
 }
 
-function listAddressBounds(texts: readonly string[]): bigint[] {
+export function listAddressBounds(texts: readonly string[]): bigint[] {
   const words = texts.flatMap((text) => text.split(/[^\w.:/]+/))
   const bounds = [...new Set(words)].flatMap((word) => {
     const range = parseAddresses(word)

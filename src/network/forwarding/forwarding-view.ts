@@ -1,6 +1,8 @@
+import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { Cabling } from '../cabling/cabling.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { addServices } from '../filtering/kube-ruleset.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { LagDetector } from './lag-detector.ts'
@@ -41,7 +43,10 @@ export class ForwardingView extends NetworkTables {
   /** Returns undefined for a node without rules, or whose rules are not known. */
   getFilter(hostname: string): NodeFilter | undefined {
     const rows = this.snapshot.rows(rulesetTable, hostname)
-    return rows?.length ? new NodeFilter(this, hostname, readRuleset(rows)) : undefined
+    if (!rows?.length) return undefined
+    const services = this.snapshot.identifyRows(kubeServiceTable, hostname)
+    const ruleset = readRuleset(rows)
+    return new NodeFilter(this, hostname, services?.length ? addServices(ruleset, services) : ruleset)
   }
 
   /** Requires that `findRoutingBlocker` found nothing. */

@@ -194,7 +194,7 @@ export class NodeFilter {
     const listAddresses = () => this.listInterfaceAddresses(hook, place.at, before, place.egress)
     const result = evaluateHook(this.ruleset, hook, seen, listAddresses)
     if (result.drop) {
-      const rule = this.describe(result.drop)
+      const rule = this.describe(result.drop, seen)
       const bypass = findBypass(this.network, this.ruleset.virtualServices, place.at, before, seen)
       return bypass
         ? { packet: before, warnings: [pathWarnings.create('drop-bypassed', { ...rule, bypass })] }
@@ -207,7 +207,7 @@ export class NodeFilter {
     if (translation) {
       const { side, to, by } = translation
       const address = typeof to.port === 'number' ? `${to.ip} port ${to.port}` : `${to.ip}`
-      warnings.push(pathWarnings.create('translated', { ...this.describe(by), side, address }))
+      warnings.push(pathWarnings.create('translated', { ...this.describe(by, seen), side, address }))
       packet = { ...packet, translations: [...(packet.translations ?? []), { ...translation, hostname }] }
     }
     if (guess) packet = { ...packet, doubts: { guess, ...packet.doubts } }
@@ -328,10 +328,17 @@ export class NodeFilter {
     )
   }
 
-  private describe({ chain, rule }: RuleRef): NodeRule {
+  /** @param packet names its Kubernetes service, unless the node has already translated it */
+  private describe({ chain, rule }: RuleRef, packet?: FilterPacket): NodeRule {
     const shorten = (text: string) =>
       text.length > MAX_RULE_CHARS ? `${text.slice(0, MAX_RULE_CHARS)}...` : text
-    return { hostname: this.hostname, chain: shorten(chain), rule: shorten(rule) }
+    const service = packet && !packet.isReply && this.ruleset.services?.findName(packet)
+    return {
+      hostname: this.hostname,
+      chain: shorten(chain),
+      rule: shorten(rule),
+      ...(service && { service }),
+    }
   }
 }
 

@@ -69,6 +69,8 @@ export interface NodeRule {
   readonly hostname: string
   readonly chain: string
   readonly rule: string
+  /** The Kubernetes service that the packet is for. */
+  readonly service?: string
 }
 
 /** What the nodes remember of the packet that a reply answers. */

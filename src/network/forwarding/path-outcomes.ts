@@ -25,8 +25,14 @@ const rule = { ...node, rule: safeTextSchema }
 const queue = { ...port, qdisc: safeNameSchema }
 const tunnel = { ...node, vni: numberFactSchema }
 const tunnelTo = { ...port, ip: safeNameSchema }
-const filterRule = { ...node, chain: safeTextSchema, rule: safeTextSchema }
-const formatFilterRule = (f: { readonly chain: string; readonly rule: string }) => `${f.chain}: ${f.rule}`
+const filterRule = {
+  ...node,
+  chain: safeTextSchema,
+  rule: safeTextSchema,
+  service: optionalField(safeTextSchema),
+}
+const formatFilterRule = ({ service, chain, rule }: Omit<NodeRule, 'hostname'>) =>
+  `${service ? `service ${service}, ` : ''}${chain}: ${rule}`
 const resolutionRule = { ...filterRule, ip: safeNameSchema }
 const formatResolutionDrop = (f: NodeRule & { readonly ip: string }) =>
   `a packet filter on ${f.hostname} drops ${f.ip.includes(':') ? 'neighbor discovery' : 'ARP'} for ${f.ip} (${formatFilterRule(f)})`

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
@@ -28,7 +29,12 @@ import { viewLoadedNetwork } from './loaded-network.ts'
 import { type NodeFacts, readNodeFacts } from './node-index.ts'
 
 /** `GraphNode.rows` stands for these tables. Routes are tracked by prefix. */
-const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable), neighborTable, macTable]
+const HOST_TABLES = [
+  ...PER_NODE_TABLES.filter((table) => table !== probeTable),
+  neighborTable,
+  macTable,
+  kubeServiceTable,
+]
 /** The graphs keep the states of a node that has left, so they start over once this share of nodes has. */
 const MAX_DEPARTED_SHARE = 0.25
 

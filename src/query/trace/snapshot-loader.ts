@@ -12,6 +12,7 @@ import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import type { AgentRecord, StoreReader } from '../definitions/store-reader.ts'
@@ -207,7 +208,7 @@ export class SnapshotLoader {
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
     // A new node usually routes the packet, and asking for its routes would take another pass.
     if (this.ips.size > 0) for (const hostname of nodes) routers.add(hostname)
-    await this.loadMore(PER_NODE_TABLES, [...nodes])
+    await this.loadMore([...PER_NODE_TABLES, kubeServiceTable], [...nodes])
     const isPolled = (hostname: string) => this.snapshot.isPolled(hostname)
     await this.loadMore(POLLED_LINK_TABLES, [...nodes].filter(isPolled))
     await this.loadMore(

@@ -14,6 +14,7 @@ import type { Table } from '../core/table.ts'
  * - `trafficPolicy` is `cluster` or `local`: the internal policy for a cluster IP, and the external one for
  *   the other types. It is null without endpoints.
  * - `localEndpoints` has those on this node. The rules tell that only under the policy `local`.
+ * - `mode` is `iptables`, `iptables-legacy` or `nftables`.
  * - `shape` has what else it takes to write the rules again. It is null if they differ from those that
  *   kube-proxy is known to write, and so are in the `ruleset` table.
  */
@@ -21,11 +22,11 @@ export const kubeServiceTable: Table = {
   name: 'kube-service',
   fields: [
     ...['name', 'type', 'family', 'address', 'protocol', 'port'],
-    ...['endpoints', 'trafficPolicy', 'localEndpoints', 'shape'],
+    ...['endpoints', 'trafficPolicy', 'localEndpoints', 'mode', 'shape'],
   ],
   types: { integer: ['port'], list: ['endpoints', 'localEndpoints'] },
   omittedFromSql: ['shape'],
-  keys: ['name', 'family', 'address'],
+  keys: ['name', 'family', 'address', 'mode'],
   isLarge: true,
   shows: [
     {

@@ -55,7 +55,10 @@ export function getFixtureOutputs(parts: readonly FixtureSection[]): Map<string,
 
 export function parseFixtureRows(table: LinuxTableDefinition, outputs: ReadonlyMap<string, string>): Row[] {
   return table.parse(
-    table.sources.map((source) => outputs.get(getFixtureSourceName(source))),
+    table.sources.map((source) => {
+      const output = outputs.get(getFixtureSourceName(source))
+      return output && source.kind === 'exec' && source.condense ? source.condense(output) : output
+    }),
     NOW,
   )
 }

@@ -17,7 +17,17 @@ export const MACHINE_TABLE_NAMES: readonly string[] = [
 ]
 
 /** A bridge only switches, so its other tables are empty. */
-const BRIDGE_TABLE_NAMES = ['link', 'mac', 'vlan', 'stp', 'forwarding', 'filter', 'ruleset', 'carrier']
+const BRIDGE_TABLE_NAMES = [
+  'link',
+  'mac',
+  'vlan',
+  'stp',
+  'forwarding',
+  'filter',
+  'ruleset',
+  'kube-service',
+  'carrier',
+]
 
 /** These sources read nothing. They make the collector parse a table when the cables may have changed. */
 const lldpSource = defineSysctlSource('cables', [], { dependsOn: { table: 'link', ms: 0 } })

@@ -60,7 +60,7 @@ export function createBridgeFilter(
     return { ...row, type: 'eth', mtu: Math.min(Number(row.mtu), cable.peerMtu ?? Infinity) }
   }
   return (tableName, rows) => {
-    if (tableName === 'ruleset') return rows
+    if (tableName === 'ruleset' || tableName === 'kube-service') return rows
     // The ruleset lacks the chains of legacy ebtables.
     const own = rows.filter((row) => shown.has(row.interface ?? row.bridge) || row.kind === 'ebtables')
     return tableName === 'link' ? own.map((row) => ({ ...toPort(row), vrf: 'default' })) : own

@@ -2,14 +2,18 @@ import { defineSysctlSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { configOrderTable, configTable } from '../../../tables/host/config.ts'
 import { type ConfigLine, type KeyedLine, toKeyedLines } from '../../../tables/host/config-lines.ts'
+import { PLACEHOLDER_RULE } from '../../../tables/l3/kube-proxy/service-rules.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
+import { addKubeChains } from '../filter/kube-proxy/chains.ts'
 import {
   formatChainName,
   legacyIptablesSource,
+  type NetfilterChain,
   nftablesSource,
   parseNetfilterChains,
 } from '../filter/netfilter.ts'
+import { rulesetSource } from '../filter/ruleset.ts'
 import { parseQdiscs, parseTcFilters, qdiscSource, tcFilterSource } from '../filter/traffic-control.ts'
 import { POLL_FOR_EDITS } from './edit-polling.ts'
 import { FrrConfigParser, frrConfigSource } from './frr-config.ts'
@@ -61,6 +65,7 @@ const sources = [
   legacyIptablesSource,
   qdiscSource,
   tcFilterSource,
+  rulesetSource,
 ]
 
 type SourceOutputs = readonly (string | undefined)[]
@@ -71,13 +76,20 @@ export function createLinuxConfigTables(): LinuxTableDefinition[] {
   const builders = [
     new ConfigRowBuilder('frr', ([output]) => frr.parse(output)),
     new ConfigRowBuilder('sysctl', ([output]) => parseSysctlConfig(output)),
-    new ConfigRowBuilder('nftables', (outputs) => parseNetfilterConfig('nftables', outputs)),
-    new ConfigRowBuilder('iptables', (outputs) => parseNetfilterConfig('iptables', outputs)),
+    new ConfigRowBuilder('nftables', ([listing, kube]) =>
+      parseNetfilterConfig('nftables', addKubeChains(parseNetfilterChains(listing), kube)),
+    ),
+    new ConfigRowBuilder('iptables', (outputs) =>
+      parseNetfilterConfig(
+        'iptables',
+        outputs.flatMap((output) => parseNetfilterChains(output)),
+      ),
+    ),
     new ConfigRowBuilder('tc', ([qdiscs, filters]) => parseTcConfig(qdiscs, filters)),
   ]
-  const buildRows = ([frrOutput, sysctls, nftables, iptables, ...tc]: SourceOutputs) =>
-    [[frrOutput], [sysctls], [nftables], [nftables, iptables], tc].flatMap((outputs, i) =>
-      builders[i]!.build(outputs),
+  const buildRows = ([frrOutput, sysctls, nftables, iptables, qdiscs, filters, kube]: SourceOutputs) =>
+    [[frrOutput], [sysctls], [nftables, kube], [nftables, iptables], [qdiscs, filters]].flatMap(
+      (outputs, i) => builders[i]!.build(outputs),
     )
   return [
     defineLinuxTable(configTable, {
@@ -137,9 +149,9 @@ class ConfigRowBuilder {
 }
 
 /** Lists the chains of one kind. An empty chain that accepts everything is omitted. */
-function parseNetfilterConfig(kind: string, outputs: readonly (string | undefined)[]): ConfigLine[] {
-  return outputs
-    .flatMap((output) => parseNetfilterChains(output))
+function parseNetfilterConfig(kind: string, chains: readonly NetfilterChain[]): ConfigLine[] {
+  return chains
+    .map((chain) => ({ ...chain, rules: chain.rules.filter(({ text }) => text !== PLACEHOLDER_RULE) }))
     .filter((chain) => chain.kind === kind && (chain.rules.length > 0 || chain.hasDropPolicy))
     .flatMap((chain) =>
       toSection(`chain ${formatChainName(chain)}`, [

@@ -1,4 +1,5 @@
 import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
+import { condenseKubeRules, DEFINE_LIST_RULESET } from './kube-proxy/output.ts'
 import { markOmittedExtensions, PRINT_EXTENSION_NOTES } from './omitted-extensions.ts'
 
 const COUNTER_INTERVAL_MS = 15_000
@@ -8,12 +9,14 @@ const LEGACY_INTERVAL_MS = 8000
 /**
  * Prints the nftables ruleset, which includes the rules of iptables-nft. `-t` omits the elements of named
  * sets, which can number millions; old versions lack it. Without kernel support, `nft` counts as missing.
+ * kube-proxy's tables are left to `rulesetSource`.
  */
 export const nftablesSource: ExecSource = {
   ...defineScriptSource(
     'nftables',
     `if command -v nft >/dev/null; then
-  if { notes=$(nft -t list ruleset 2>&1 >&3) || notes=$(nft list ruleset 2>&1 >&3); } 3>&1; then
+  ${DEFINE_LIST_RULESET}
+  if { notes=$(list_ruleset -t 2>&1 >&3) || notes=$(list_ruleset 2>&1 >&3); } 3>&1; then
     ${PRINT_EXTENSION_NOTES}
     exit
   fi
@@ -53,6 +56,7 @@ done`,
   ),
   subject: 'iptables-legacy',
   requiresAnyOf: ['/proc/net/ip_tables_names', '/proc/net/ip6_tables_names'],
+  condense: condenseKubeRules,
 }
 
 export interface NetfilterRule {

@@ -10,6 +10,13 @@ import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
 import { ipsetSource, parseIpsets } from './ipset.ts'
 import { ipvsSource, parseVirtualServices } from './ipvs.ts'
+import { addKubeChains } from './kube-proxy/chains.ts'
+import {
+  condenseKubeRules,
+  DEFINE_LIST_RULESET,
+  PRINT_KUBE_TABLES,
+  splitCondensedOutput,
+} from './kube-proxy/output.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -24,34 +31,38 @@ const MAX_ROWS = 1000
 const MAX_ROW_CHARS = 48_000
 const MAX_TOTAL_CHARS = 256_000
 
+const hasSmallSets = (output: string): boolean =>
+  output.length < 2 * MAX_TOTAL_CHARS && /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output)
+
 /**
  * Prints the ruleset with the elements of its sets, unless that takes over 64 MB or 2 s of CPU time. `nft`
  * cannot print the extensions of iptables-nft exactly, so the saved rules follow if there are any.
  */
-const rulesetSource: ExecSource = {
+export const rulesetSource: ExecSource = {
   ...defineScriptSource(
     'ruleset',
-    `exec 3>&1
-if ! notes=$(ulimit -c 0; ulimit -d 65536; ulimit -t 2; nft list ruleset 2>&1 >&3); then
+    `${DEFINE_LIST_RULESET}
+exec 3>&1
+if ! notes=$(ulimit -c 0; ulimit -d 65536; ulimit -t 2; list_ruleset 2>&1 >&3); then
   case $notes in *'not supported'*) exit 127 ;; esac
   printf '\\n# terse\\n'
-  notes=$(nft -t list ruleset 2>&1 >&3) || { echo "$notes" >&2; exit 1; }
+  notes=$(list_ruleset -t 2>&1 >&3) || { echo "$notes" >&2; exit 1; }
 fi
 ${PRINT_EXTENSION_NOTES}
-case $notes in *iptables-nft* | *'XT '*)
+case $notes$kube in *:nat* | *iptables-nft* | *'XT '*)
   for save in iptables-nft-save ip6tables-nft-save; do echo "# $save"; $save -c 2>/dev/null || :; done
-esac`,
+esac
+${PRINT_KUBE_TABLES}`,
     {
       triggers: ['nftables'],
       isEventDriven: true,
       repeatAfterMs: (output) =>
-        output.length < 2 * MAX_TOTAL_CHARS && /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output)
-          ? SET_INTERVAL_MS
-          : undefined,
+        hasSmallSets(splitCondensedOutput(output).rules) ? SET_INTERVAL_MS : undefined,
     },
   ),
   subject: 'nftables',
   requiresProgram: 'nft',
+  condense: condenseKubeRules,
   findUnseen: (output) =>
     hasOmittedExtensions(output) && !/^\*\w+$/m.test(output) ? 'iptables-nft' : undefined,
 }
@@ -74,11 +85,15 @@ const listPingChains = (output: string | undefined): Row[] =>
 
 export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
   sources: [rulesetSource, legacyIptablesSource, ipsetSource, pingSource, ipvsSource],
-  parse([output = '', legacy, ipsets = '', ping, ipvs]) {
+  parse([condensed, legacy, ipsets = '', ping, ipvs]) {
+    const { rules: output, tables: kubeTables = '' } = splitCondensedOutput(condensed)
     const [full = '', terse] = output.split(/^# terse\n/m)
     const [listing = '', ...saved] = (terse ?? full).split(/^(?=# ip6?tables-nft-save$)/m)
     const chains = [
-      ...preferSavedRules(parseNetfilterChains(listing), parseNetfilterChains(saved.join(''))),
+      ...addKubeChains(
+        preferSavedRules(parseNetfilterChains(listing), parseNetfilterChains(saved.join(''))),
+        condensed,
+      ),
       ...parseNetfilterChains(legacy),
     ].filter(({ isDormant }) => !isDormant)
     // Tables that do nothing, such as those that a mere `iptables -L` loads, have no rows.
@@ -88,6 +103,7 @@ export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
       rules.length > 0 || hasDropPolicy || declaration?.startsWith('type nat ')
     const used = new Set(chains.filter(isUsed).map(toTable))
     const rows = [
+      ...parseSets(kubeTables, false),
       ...chains.filter((chain) => used.has(toTable(chain))).map(toChainRow),
       ...parseSets(listing, terse !== undefined),
     ]

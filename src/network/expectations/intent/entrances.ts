@@ -1,5 +1,5 @@
 import { containsSubnet, parsePrefix } from '../../../base/text/net/ip.ts'
-import { listNatEntrances, type NatEntrance } from '../../filtering/nat-entrances.ts'
+import { listNatEntrances, listServiceEntrances, type NatEntrance } from '../../filtering/nat-entrances.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
 import type { NodeAddresses } from './node-addresses.ts'
@@ -12,6 +12,19 @@ export interface RuleEntrance extends NatEntrance {
 }
 
 type NodeEntrance = Omit<RuleEntrance, 'destination'>
+
+/** The nodes of a cluster have the same services, so the first that has a way to an endpoint stands for all. */
+function listClusterEntrances(network: ForwardingView, nodes: NodeAddresses): NodeEntrance[] {
+  const found = new Map<string, NodeEntrance>()
+  for (const hostname of nodes.hostnames) {
+    const ruleset = network.getFilter(hostname)?.ruleset
+    for (const entrance of ruleset ? listServiceEntrances(ruleset) : []) {
+      const key = `${entrance.ip} ${entrance.targets}`
+      if (!found.has(key)) found.set(key, { ...entrance, hostname })
+    }
+  }
+  return [...found.values()]
+}
 
 /** Finds the entrances to destinations, such as the addresses on which a container's ports are published. */
 export class EntranceIndex {
@@ -26,7 +39,9 @@ export class EntranceIndex {
         return listNatEntrances(ruleset!, version, own).map((entrance) => ({ ...entrance, hostname }))
       })
     })
-    const pairs = all.flatMap((entrance) => entrance.targets.map((target) => ({ target, entrance })))
+    const pairs = [...all, ...listClusterEntrances(network, nodes)].flatMap((entrance) =>
+      entrance.targets.map((target) => ({ target, entrance })),
+    )
     this.byTarget = Map.groupBy(pairs, ({ target }) => target)
   }
 
