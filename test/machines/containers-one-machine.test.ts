@@ -155,7 +155,7 @@ function defineTests(): void {
       const onHost = (script: string) =>
         execFileSync(enter!, [...inside, 'sh', '-c', script], { stdio: 'pipe' })
       const connect = () => onHost("timeout 2 bash -c 'echo >/dev/tcp/10.0.0.30/7777' 2>&1; echo status $?")
-      const trace = 'netq trace 10.0.0.30 from 10.0.0.5 ip-protocol tcp dst-port 7777'
+      const trace = 'netq trace 10.0.0.30 from 10.0.0.5 protocol tcp port 7777'
       expect(String(connect())).toContain('refused')
       onHost(`ipset create closed hash:ip && ipset add closed 10.0.0.30 &&
         iptables-nft -A OUTPUT -p tcp -m multiport --dports 7777,7778 -m set --match-set closed dst -j DROP`)
