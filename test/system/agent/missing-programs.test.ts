@@ -84,7 +84,7 @@ it('leaves a rule undecided that nft prints without its matches or its target', 
   expect(whole.unseen).toEqual({})
   expect(await judgeAll(whole.rows)).toEqual(['dropped', 'delivered', 'dropped', 'delivered'])
   const partial = collect(`${rules}\n${HIDE_IPTABLES}`)
-  expect(partial.unseen).toEqual({ ruleset: ['iptables-nft'] })
+  expect(partial.unseen).toEqual({ ruleset: ['iptables-nft'], config: ['iptables-nft'] })
   expect(await judgeAll(partial.rows)).toEqual(['dropped', 'unverified', 'unverified', 'delivered'])
 })
 
