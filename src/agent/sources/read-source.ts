@@ -52,7 +52,7 @@ async function readExecSource(
   const isMissing = requiresProgram && !findExecutable(requiresProgram, commandEnvironment())
   const result: SourceReadResult = isMissing
     ? { kind: 'absent' }
-    : await execCommand(source, timeoutMs, signal, undefined, node)
+    : await execCommand(source, timeoutMs * (source.timeoutFactor ?? 1), signal, undefined, node)
   if (result.kind === 'absent' && subject && (await mayHaveSubject(subject, node)))
     return { kind: 'absent', unseen: subject }
   if (source.condense && result.kind === 'output') return { ...result, text: source.condense(result.text) }

@@ -101,6 +101,8 @@ export interface ExecSource extends PollSchedule, ExecCommand {
   readonly isNeeded?: () => boolean
   /** The source only adds detail. If it fails, its output is undefined and its table is still collected. */
   readonly isOptional?: true
+  /** Multiplies the time that the command may take. */
+  readonly timeoutFactor?: number
   /** Shrinks a large output once, for all the tables that read it. It may throw. */
   readonly condense?: (output: string) => string
   /** The output may name a time daemon that its client cannot reach. The agent then queries it directly. */

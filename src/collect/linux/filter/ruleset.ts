@@ -62,6 +62,8 @@ ${PRINT_KUBE_TABLES}`,
   ),
   subject: 'nftables',
   requiresProgram: 'nft',
+  // The rules of 5,000 Kubernetes services take 3 s of CPU time, on a node whose cores may be busy.
+  timeoutFactor: 3,
   condense: condenseKubeRules,
   findUnseen: (output) =>
     hasOmittedExtensions(output) && !/^\*\w+$/m.test(output) ? 'iptables-nft' : undefined,
