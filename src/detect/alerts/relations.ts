@@ -144,7 +144,8 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
       ...toSuspects(['segment'], loss!.from),
     ]),
     twins: [
-      ...toKeys('gap', [gap!.target, gap!.within, identifyRoute(gap!)]),
+      ...toKeys('gap', [gap!.target, gap!.within]),
+      ...origins.map((origin) => `gap ${identifyRoute({ ...gap!, origins: [origin] })}`),
       ...(kind === 'host-gap' ? toKeys('hosts', ends) : []),
     ],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],
@@ -214,7 +215,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     twins: signatures,
     bursts: [`duplicate ${hostname}`],
   }),
-  drop: (facts) => {
+  drop: (facts, { graph }) => {
     const { hostname, signatures = [], vnis } = facts
     const loss = facts.hasPorts ? undefined : facts.loss
     const victims = loss ? selectSmallerEnd(loss) : []
@@ -228,6 +229,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...toKeys('transport', loss?.to ?? []),
         ...toKeys('segment', facts.isUnbridged ? (loss?.to ?? []) : []),
       ],
+      // A router's IPv6 addresses go with its port, which is on a switch that the node is attached to.
+      suspects: new Map(toSuspects(['links'], facts.isGatewayGone ? graph.listAttachments(hostname) : [])),
       twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
       bursts: [`drop ${hostname}`],
       minBurst: 3,
@@ -290,7 +293,9 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   'loopback-gap': relateGap,
   overlay: (facts) => ({
     needs: [`boot ${facts.hostname}`],
-    impairs: [`evpn ${facts.hostname}`, `overlay ${facts.hostname}`],
+    impairs: ['evpn', 'overlay', ...(facts.isVtepMissing ? ['routing', 'transport'] : [])].map(
+      (noun) => `${noun} ${facts.hostname}`,
+    ),
     suspects: new Map([...listVnis(facts), `daemon ${facts.hostname}`].map((key) => [key, facts.hostname])),
     twins: [...listVnis(facts), ...(facts.signatures ?? [])],
     bursts: toKeys('vni', facts.vnis ?? []),

@@ -71,7 +71,9 @@ export const selectSmallerEnd = ({ from, to }: TrafficLoss): readonly string[] =
  * OSPF port above its neighbors, and a gap that a cut explains ranks below the others.
  */
 export function getCausalRank(condition: AlertCondition): number {
-  const { kind, carriers = [], cutBy } = getDiagnosis(condition)
+  const { kind, carriers = [], cutBy, isVtepMissing } = getDiagnosis(condition)
+  // The sessions of a VTEP usually run from the same address.
+  if (isVtepMissing) return FAULT_KINDS.indexOf('drop')
   if (condition.name === 'OSPF' && condition.peer === undefined) return FAULT_KINDS.indexOf(kind) + 0.5
   if (cutBy !== undefined) return FAULT_KINDS.indexOf(kind) - 0.5
   return FAULT_KINDS.indexOf(kind) + carriers.length / (carriers.length + 1)

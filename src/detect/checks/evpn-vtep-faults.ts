@@ -51,6 +51,8 @@ export function requireKnownToFrr(snapshot: NetworkState) {
 
 const findByAddress = createRowIndex(({ address }) => String(address).split('/')[0])
 
+export const VTEP_ADDRESS_TEST = 'VTEP Address'
+
 /** The kernel keeps a VXLAN device up when its local address is removed, but cannot send from it. */
 export function findMissingVtepAddress(row: Row, snapshot: NetworkState, hostname: string) {
   const addresses = snapshot.rows(addressTable, hostname)

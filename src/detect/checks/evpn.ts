@@ -24,6 +24,7 @@ import {
   NO_EVPN_SESSION,
   NOT_ADVERTISED,
   requireKnownToFrr,
+  VTEP_ADDRESS_TEST,
 } from './evpn-vtep-faults.ts'
 
 const toSubject = ({ vni }: Row) => ({ vni: String(vni) })
@@ -97,7 +98,7 @@ export const evpnCheck: CheckDefinition = {
       return (row) => faults.get(row)
     }),
     createRowTest(
-      'VTEP Address',
+      VTEP_ADDRESS_TEST,
       { ...VNIS, extraTables: [addressTable], fields: ['vtepIp'] },
       findMissingVtepAddress,
     ),

@@ -9,6 +9,7 @@ import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../check-engine/evaluate.ts'
 import { isCabledPort } from '../check-engine/link-pairs.ts'
+import { VTEP_ADDRESS_TEST } from '../checks/evpn-vtep-faults.ts'
 import { oneWayLldpTest } from '../checks/lldp-gaps.ts'
 import {
   type Diagnosis,
@@ -59,6 +60,7 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
     kind,
     object: `${test} ${toSubject(check, finding)}`,
     ...(about.vni !== undefined && { vnis: [about.vni], signatures: [`${test} ${hostname}`] }),
+    ...(test === VTEP_ADDRESS_TEST && { isVtepMissing: true }),
     ...(vteps.size > 0 && { remoteNodes: snapshot.hostnames.filter(hasVtep) }),
   }
 }

@@ -75,9 +75,9 @@ export function evaluateGateways(context: GatewayContext, hosts: readonly HostEn
 /** A router with only static routes counts as a host. Its addresses belong to the VRFs that it serves. */
 function assignRouterTenants(hosts: readonly AttachedHost[]): AttachedHost[] {
   const toKey = ({ hostname, vrf }: FlowEndpoint) => `${hostname} ${vrf}`
-  const served = new Set(
-    hosts.flatMap(({ gateways }) => gateways.filter(({ vrf }) => vrf !== 'default').map(toKey)),
-  )
+  const gateways = hosts.flatMap((host) => host.gateways)
+  const withVrfs = new Set(gateways.flatMap(({ hostname, vrf }) => (vrf === 'default' ? [] : hostname)))
+  const served = new Set(gateways.filter(({ hostname }) => withVrfs.has(hostname)).map(toKey))
   return hosts.map((host) =>
     host.tenant === undefined && served.has(toKey(host)) ? { ...host, tenant: host.vrf } : host,
   )

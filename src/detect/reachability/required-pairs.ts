@@ -18,7 +18,7 @@ import type { PairMemory } from './failed-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { reportPairs } from './pair-context.ts'
 import type { PairEnd, PairGroup, PairTarget, PairTrip } from './pair-groups.ts'
-import { isGap, isMissingRoute } from './stop-diagnosis.ts'
+import { isGap, isMissingRoute, isNullRouted } from './stop-diagnosis.ts'
 
 /** While BGP withdraws an address, two routers can briefly point at each other. */
 export const CONVERGENCE_TIME_MS = 3000
@@ -120,8 +120,8 @@ export class RequiredPairEvaluator {
     const none = new SourceSet()
     if (why === 'tunnel') return peers
     if (why === 'hosts') {
-      // A firewall may also keep the hosts of one subnet apart.
-      if (isFilterDrop(stop)) return none
+      // A firewall or a null route may also keep the hosts of one subnet apart.
+      if (isFilterDrop(stop) || isNullRouted(stop, targets[0]!.ip)) return none
       const isMalfunction = stop.verdict === 'dropped' && !getTraits(stop).mayIsolate
       return isMalfunction ? sources.subtract(strays!).addAll(peers) : peers
     }

@@ -8,9 +8,9 @@ interface AccessPort {
 }
 
 /**
- * Returns the segment of each host whose subnet is used in several VLANs on purpose: it has no gateway, one
- * switch keeps its VLANs apart, and each has at least two hosts. A single host in another VLAN is a mistake,
- * and so is a VLAN that differs only between switches.
+ * Returns the segment of each host whose subnet is used in several VLANs on purpose: at most one of them has
+ * a gateway, one switch keeps them apart, and each has at least two hosts. A single host in another VLAN is a
+ * mistake, and so is a VLAN that differs only between switches.
  */
 export function findSeparateSegments(
   { network }: NetworkPaths,
@@ -23,9 +23,10 @@ export function findSeparateSegments(
   }
   const segments = new Map<AttachedHost, string>()
   for (const members of Map.groupBy(hosts, ({ subnetText }) => subnetText).values()) {
-    if (members.length < 4 || members.some(({ tenant }) => tenant !== undefined)) continue
+    if (members.length < 4) continue
     const ports = members.map(findAccessPort)
-    if (!isSeparation(ports)) continue
+    const routed = ports.filter((port, i) => port && members[i]!.tenant !== undefined)
+    if (routed.some((port) => port!.segment !== routed[0]!.segment) || !isSeparation(ports)) continue
     // Only the baseline has the peers of a host whose port is unknown.
     for (const [i, host] of members.entries()) segments.set(host, ports[i]?.segment ?? host.hostname)
   }

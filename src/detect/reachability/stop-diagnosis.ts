@@ -34,6 +34,11 @@ export const isMissingRoute = (stop: PathStop): boolean =>
   getTraits(stop).lacksRoute === true ||
   (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
 
+/** True at a discard route for just this address. */
+export const isNullRouted = (stop: PathStop, ip: string): boolean =>
+  stop.reason.code === 'route-to-nowhere' &&
+  getFact(stop, 'prefix') === `${ip}/${ip.includes(':') ? 128 : 32}`
+
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
 export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
   if (isMissingRoute(stop) || getTraits(stop).isSymptom) return true
@@ -81,6 +86,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     ...(isFilterDrop(stop) && { isFilter: true }),
     ...(vni && { vnis: [vni] }),
     ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
+    ...((code === 'next-hop-dead' || code === 'gateway-unknown') && { isGatewayGone: true }),
     ...(code === 'mac-elsewhere' && { isUnbridged: true }),
     ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }

@@ -127,10 +127,12 @@ export interface Diagnosis {
   readonly session?: { readonly vrf: string; readonly neighbor: string }
   /** Set for the LLDP daemon or table, on which no traffic depends. */
   readonly isLldp?: true
-  /** Set for a drop by a VTEP that lacks its own address. */
+  /** Set for a VTEP that lacks its own address. */
   readonly isVtepMissing?: true
   /** Frames end at a port that does not bridge them, so those of the other direction find no way either. */
   readonly isUnbridged?: true
+  /** Set if no node has the address of a next hop. */
+  readonly isGatewayGone?: true
   /** Set for a drop by a full table or a connection limit, which may hit any traffic of the node. */
   readonly isLimitReached?: true
   /** Set for a drop by a packet filter. */

@@ -65,6 +65,53 @@ describe('routes that leak between VRFs', () => {
   })
 })
 
+test('a static router may have one subnet in a VRF and in the default VRF', async () => {
+  const network = createRouter()
+  network.link('r1', 'swp3')
+  network.node('pc3').link('pc3', 'eth1', { type: 'eth' })
+  network.cable('r1', 'swp3', 'pc3', 'eth1').address('r1', 'swp3', '10.7.2.2/24')
+  network.address('pc3', 'eth1', '10.7.2.103/24')
+  network.route('pc3', '10.7.0.0/16', ['10.7.2.2: eth1'], { protocol: 'static' })
+  expect(await listFindings(network, 'reachability')).toEqual([])
+})
+
+describe('a null route for a host of its own subnet', () => {
+  const createNetwork = () =>
+    createRouter().route('r1', '10.7.1.101/32', [], { vrf: 'red', type: 'blackhole', protocol: 'static' })
+
+  test('is no fault if it has always been there', async () => {
+    expect(await listFindings(createNetwork(), 'reachability')).toEqual([])
+  })
+
+  test('pages if it is new', async () => {
+    const { pages } = await observe(createRouter(), createNetwork())
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL r1 drops 10\.7\.1\.101/)])
+  })
+})
+
+test('an IPv6 gateway whose port on a switch is shut down is one page', async () => {
+  function createNetwork(isUp) {
+    const network = new FakeNetwork().node('sw').node('r1').node('r2').node('pc')
+    network.link('sw', 'br0', { type: 'bridge' })
+    for (const [i, name] of ['r1', 'r2', 'pc'].entries()) {
+      const isShut = name === 'r1' && !isUp
+      network.link('sw', `swp${i}`, { master: 'br0', ...(isShut && { state: 'down' }) })
+      network.link(name, 'eth1', { type: 'eth', ...(isShut && { state: 'down', adminState: 'down' }) })
+      network.cable('sw', `swp${i}`, name, 'eth1')
+      if (!isShut) network.address(name, 'eth1', `2001:db8:7::${i + 1}/64`)
+    }
+    network.link('r1', 'eth2', { type: 'eth' })
+    network.node('db').link('db', 'eth1', { type: 'eth' })
+    network.address('r1', 'eth2', '2001:db8:8::1/64').address('db', 'eth1', '2001:db8:8::2/64')
+    network.cable('r1', 'eth2', 'db', 'eth1').route('db', '::/0', ['2001:db8:8::1: eth1'])
+    network.route('pc', '::/0', ['2001:db8:7::1: eth1']).route('r2', '::/0', ['2001:db8:7::1: eth1'])
+    const failed = { ipAddress: '2001:db8:7::1', interface: 'eth1', state: 'failed' }
+    return isUp ? network : network.put(neighborStateTable.name, 'pc', failed)
+  }
+  const { pages } = await observe(createNetwork(true), createNetwork(false))
+  expect(pages).toEqual([expect.stringMatching(/^CRITICAL r1 eth1 .* is shut down/)])
+})
+
 describe('a PE router with two CE routers', () => {
   function createNetwork() {
     const network = new FakeNetwork().node('pe')
@@ -86,6 +133,18 @@ describe('a PE router with two CE routers', () => {
       pages: [expect.stringMatching(/^CRITICAL the route to 10\.0\.0\.1 /)],
       victims: ['ce1'],
     })
+  })
+
+  test('a route is also one page if it seems to begin at a further node in the VRF', async () => {
+    const create = () => {
+      const network = createNetwork().node('pe2').routed('pe2', 'swp1', 'pe', 'swp3')
+      network.link('pe2', 'blue', { type: 'vrf', vrf: 'blue' })
+      network.change('pe2', 'swp1', { vrf: 'blue', master: 'blue' })
+      network.put('bgp', 'pe2', { vrf: 'blue', peerName: 'swp1', state: 'established' })
+      return network.route('pe2', '10.0.0.1/32', ['swp1 (encap mpls 17)'], { vrf: 'blue' })
+    }
+    const changed = create().drop('route', ({ row }) => row.prefix === '10.0.0.1/32' && !row.origin)
+    expect((await observe(create(), changed)).pages).toHaveLength(1)
   })
 
   test('is named as the cause if a port leaves the VRF, which bounces the link', async () => {

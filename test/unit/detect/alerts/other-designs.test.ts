@@ -38,6 +38,26 @@ describe('one subnet in two VLANs', () => {
     })
   })
 
+  describe('with a gateway in the first', () => {
+    function addGateway(network, ...users) {
+      network.link('sw', 'vlan7', { type: 'vlan', parent: 'bridge', vlans: ['7'] })
+      network.change('sw', 'bridge', { vlans: ['1', '7'] }).address('sw', 'vlan7', '192.168.7.254/24')
+      for (const pc of users) network.route(pc, '0.0.0.0/0', ['192.168.7.254: eth1'])
+      return network
+    }
+
+    test('is no fault if only its own hosts use it', async () => {
+      expect(await listFindings(addGateway(createNetwork(7, 7, 8, 8), 'pc1', 'pc2'), 'reachability')).toEqual(
+        [],
+      )
+    })
+
+    test('is a fault if those of the second use it too', async () => {
+      const network = addGateway(createNetwork(7, 7, 8, 8), 'pc1', 'pc2', 'pc3', 'pc4')
+      expect(await listFindings(network, 'reachability')).not.toEqual([])
+    })
+  })
+
   test('is a fault if one host is alone in its VLAN', async () => {
     expect(await listFindings(createNetwork(7, 7, 7, 8), 'reachability')).not.toEqual([])
   })
@@ -274,6 +294,20 @@ test('a VTEP that loses the source address of two VNIs pages once', async () => 
     .drop('route', ({ row }) => row.prefix === '10.0.0.11/32')
   const { later } = await listPages(centralGateway(), changed)
   expect(later.filter((page) => page.includes('does not have the address'))).toHaveLength(1)
+})
+
+test("a VTEP's missing address explains the session that ran from it", async () => {
+  function createNetwork(isAssigned) {
+    const network = leafSpine()
+    const vni = { daemon: 'zebra', vni: 10, type: 'L2', inKernel: true, advertiseAll: true }
+    network.put('evpn', 'leaf01', { ...vni, vtepIp: '10.0.1.11' })
+    const session = { vrf: 'default', state: isAssigned ? 'established' : 'failed' }
+    network.put('bgp', 'spine01', { ...session, peerName: '10.0.1.11', peerHostname: 'leaf01' })
+    network.put('bgp', 'leaf01', { ...session, peerName: '10.0.0.21', peerHostname: 'spine01' })
+    return isAssigned ? network.address('leaf01', 'lo', '10.0.1.11/32') : network
+  }
+  const { later } = await listPages(createNetwork(true), createNetwork(false))
+  expect(later).toEqual([expect.stringContaining('VTEP address 10.0.1.11 is not assigned')])
 })
 
 test('a discard route for a loopback explains the session to it, also between neighbors', async () => {
