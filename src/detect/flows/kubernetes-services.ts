@@ -13,7 +13,7 @@ import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { toUnknownOutcome } from '../check-engine/row-tests.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../check-engine/types.ts'
-import { AGENT_CYCLE_MS, CONVERGENCE_MS } from '../definitions/alerts/timing.ts'
+import { AGENT_CYCLE_MS, CONVERGENCE_MS, ONSET_MS } from '../definitions/alerts/timing.ts'
 import type { FailedFlow } from '../reachability/failed-pairs.ts'
 import { createTally } from '../reachability/forwarding-paths.ts'
 import { listDistinct } from '../reachability/stop-diagnosis.ts'
@@ -33,7 +33,7 @@ const MAX_LAG_PARTS = 3
 export const kubernetesServicesTest: CheckTest = {
   name: 'Kubernetes Services',
   needs: [],
-  settleMs: ROLLOUT_LAG_MS,
+  settleMs: ONSET_MS,
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
     const planner = createServicePlanner(snapshot)
@@ -43,7 +43,7 @@ export const kubernetesServicesTest: CheckTest = {
       planner.flows.flatMap((flow) => (flow.expected ? planner.plan(flow) : [])),
     )
     const evaluatePaths = createPathEvaluator(snapshot, flows, hostnames)
-    const isLasting = ({ since }: ServiceLag) => since === undefined || snapshot.at - since >= ROLLOUT_LAG_MS
+    const isLasting = ({ since }: ServiceLag) => snapshot.at - since >= AGENT_CYCLE_MS
     const lags = Map.groupBy(findClusters(snapshot).lags.filter(isLasting), ({ hostname }) => hostname)
     const isLate = flows.some(({ skipped }) => skipped.length > 0)
     const late = isLate
@@ -109,12 +109,12 @@ const LAG_TEXTS: Readonly<Record<ServiceLag['kind'], string>> = {
 
 /** @param isDropping true if the node also loses a flow, whose alert names it */
 function toLagFinding(hostname: string, all: readonly ServiceLag[], isDropping: boolean): TestFinding {
-  const lags = all.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0) || naturalCompare(a.name, b.name))
+  const lags = all.toSorted((a, b) => a.since - b.since || naturalCompare(a.name, b.name))
   const details = [...Map.groupBy(lags, ({ kind }) => kind)].map(
     ([kind, some]) => `${LAG_TEXTS[kind]} ${formatShortList(some.map(({ name }) => name))}`,
   )
   const reason = `kube-proxy is behind the other nodes: it ${details.join(', and ')}`
-  const toPart = ({ name, since }: ServiceLag): FindingPart => ({
+  const toPart = ({ name }: ServiceLag): FindingPart => ({
     subject: `kube-proxy ${name}`,
     severity: 'WARNING',
     diagnosis: {
@@ -122,7 +122,7 @@ function toLagFinding(hostname: string, all: readonly ServiceLag[], isDropping: 
       object: 'kube-proxy',
       signatures: [`kube-proxy ${hostname}`],
       title: `kube-proxy on ${hostname} is behind the other nodes: it ${details[0]}`,
-      ...(since === undefined && { holdMs: ROLLOUT_LAG_MS + AGENT_CYCLE_MS }),
+      holdMs: ROLLOUT_LAG_MS,
     },
   })
   return {

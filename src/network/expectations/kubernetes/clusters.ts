@@ -10,6 +10,7 @@ export interface KubeService {
   readonly name: string
   readonly addresses: readonly ServiceAddress[]
   readonly endpoints: readonly string[]
+  readonly hasEndpoints: boolean
   /** True if some nodes have other endpoints. */
   readonly isDisputed: boolean
   /** The nodes of its cluster. */
@@ -23,8 +24,8 @@ export interface ServiceLag {
   readonly hostname: string
   readonly name: string
   readonly kind: 'missing' | 'deleted' | 'outdated'
-  /** When the others changed, in epoch milliseconds. A deletion leaves no time. */
-  readonly since?: number
+  /** When the service last changed, in epoch milliseconds. A deletion leaves no time. */
+  readonly since: number
 }
 
 export interface KubeClusters {
@@ -120,7 +121,8 @@ class Cluster {
     const { version: leading, voters } = votes[0]!
     if (lacking.size >= this.quorum) {
       // A node that has it alone may also be the first to know of it.
-      for (const vote of votes) this.addLags(vote.voters, { name, kind: 'deleted' })
+      for (const vote of votes)
+        this.addLags(vote.voters, { name, kind: 'deleted', since: vote.version.since })
       return
     }
     const isAgreed = voters.size >= this.quorum && !votes.some(({ version }) => version.isNodeLocal)
@@ -128,6 +130,7 @@ class Cluster {
       name,
       addresses: leading.addresses,
       endpoints: isAgreed ? leading.endpoints : votes.flatMap(({ version }) => version.endpoints),
+      hasEndpoints: isAgreed ? leading.hasEndpoints : votes.some(({ version }) => version.hasEndpoints),
       isDisputed: isAgreed && votes.length > 1,
       nodes: this.nodes,
       listLocalNodes: () =>

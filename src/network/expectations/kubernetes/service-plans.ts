@@ -94,7 +94,7 @@ class ServicePlanner {
       agreedEndpoints: service.isDisputed ? service.endpoints : undefined,
     }
     const destination = { target: ip, ip, version, attached: [], repliers: [], service: served }
-    const destinations = service.endpoints.length > 0 ? [destination] : []
+    const destinations = service.hasEndpoints ? [destination] : []
     return { rule, sources, destinations, entrances: [], gaps: [], learned: key }
   }
 
@@ -121,7 +121,7 @@ class ServicePlanner {
         return [...new Set([...routes.vrfs, ...known.map(([key]) => key.vrf)])].flatMap((vrf) => {
           const route = routes.find(vrf, covering, service.nodes)
           // Without endpoints, an address is often withdrawn, and still worth showing.
-          const isIdle = isExternal && vrf === 'default' && service.endpoints.length === 0
+          const isIdle = isExternal && vrf === 'default' && !service.hasEndpoints
           if (!route && !isIdle && known.length === 0) return []
           const key = toKubeKey({ vrf, ip, protocol, port, service: service.name })
           const expected = known.find(([one, { origins }]) => one === key && isOwn(origins, service))?.[1]

@@ -26,6 +26,8 @@ export interface ServiceVersion {
   readonly addressText: string
   /** The IP addresses of the endpoints, sorted. */
   readonly endpoints: readonly string[]
+  /** True also if its chains have been flushed, so that the rules name none. */
+  readonly hasEndpoints: boolean
   /** True if each node knows only its own endpoints. */
   readonly isNodeLocal: boolean
   readonly holders: SourceSet
@@ -101,7 +103,7 @@ export class ServiceVersions {
     const rows = stored.map(({ row }) => row)
     const time = Math.max(...stored.map(({ serverTime }) => serverTime))
     const versions = this.byName.get(name) ?? new Map<string, ServiceVersion>()
-    const text = `${formatAddresses(rows)}\t${listEndpoints(rows)}`
+    const text = `${formatAddresses(rows)}\t${hasEndpoints(rows)}\t${listEndpoints(rows)}`
     const version = versions.get(text) ?? createVersion(rows)
     this.byName.set(name, versions.set(text, version))
     version.holders.add(node.position)
@@ -133,11 +135,14 @@ const formatAddresses = (rows: readonly Row[]): string =>
 const listEndpoints = (rows: readonly Row[]): string[] =>
   listSorted(rows.flatMap(({ endpoints }) => toListItems(endpoints)))
 
+const hasEndpoints = (rows: readonly Row[]): boolean => rows.some(({ trafficPolicy }) => trafficPolicy)
+
 function createVersion(rows: readonly Row[]): ServiceVersion {
   return {
     addresses: rows.flatMap(toAddress),
     addressText: formatAddresses(rows),
     endpoints: listSorted(listEndpoints(rows).flatMap((text) => toEndpointIp(text))),
+    hasEndpoints: hasEndpoints(rows),
     isNodeLocal: rows.some(({ type, trafficPolicy }) => type === 'cluster-ip' && trafficPolicy === 'local'),
     holders: new SourceSet(),
     localHolders: new SourceSet(),

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { findClusters } from '../../../../src/network/expectations/kubernetes/clusters.ts'
 import { createServicePlanner } from '../../../../src/network/expectations/kubernetes/service-plans.ts'
+import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { listFlowItems } from '../../../../src/query/metrics/flow-metrics.ts'
+import { formatRowKey } from '../../../../src/tables/core/table.ts'
+import { kubeServiceTable } from '../../../../src/tables/l3/kube-service.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { createPipeline } from '../../../support/notifier/change-pages.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
@@ -148,6 +153,13 @@ describe('pages once, and names the node', () => {
     ])
   })
 
+  it('if the chains of the service are flushed on all nodes', async () => {
+    const network = createKubeNetwork().drop('ruleset', () => true)
+    for (const { row } of network.rows('kube-service')) if (row.name === WEB) row.endpoints = []
+    const pipeline = await (await watch()).report(network).run(100)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining('and no rule sends them to an endpoint')])
+  })
+
   it('if it withdraws many addresses', async () => {
     const create = (announcers) =>
       createKubeNetwork({
@@ -176,6 +188,14 @@ describe('pages once, and names the node', () => {
     const pipeline = await (await watch(create([2]))).report(create([])).run(120)
     expect(listPages(pipeline)).toEqual([expect.stringContaining('is no longer announced by node2')])
     expect(JSON.stringify(pipeline.alerts)).toContain('leaf01')
+  })
+
+  it('if its link fails, in the alert of that link', async () => {
+    const network = withService({ ...LOCAL, announcers: [] }).change('leaf01', 'swp11', { state: 'down' })
+    network.drop('route', ({ row }) => row.prefix === '10.244.1.0/24' || row.prefix === '10.2.1.0/24')
+    const pipeline = await (await watch(withService(LOCAL))).report(network, ['node1']).run(200)
+    expect(listPages(pipeline)).toEqual([expect.stringContaining('CRITICAL leaf01 swp11 to node1')])
+    expect([...pipeline.recorder.getState().outages.values()]).toMatchObject([{ flows: [{ names: [WEB] }] }])
   })
 
   it('until the loss is accepted', async () => {
@@ -252,6 +272,18 @@ describe('a node that stays behind', () => {
     expect(pipeline.alerts).toMatchObject([{ state: 'resolved' }])
   })
 
+  it.each<[string, FakeCluster, FakeCluster]>([
+    ['creation', {}, { services: [{}, OTHER] }],
+    ['deletion', { services: [{}, OTHER] }, {}],
+    ['rollout', {}, { services: [{ pods: ['10.244.1.5'] }] }],
+  ])('is not the first or the last to apply a %s', async (_, before, after) => {
+    const pipeline = await watch(createKubeNetwork(before))
+    const { services: old = [{}] } = before
+    for (const stale of [{ 2: old, 3: old }, { 3: old }, {}])
+      await pipeline.report(createKubeNetwork({ ...after, stale })).run(20)
+    expect(listPages(await pipeline.run(100))).toEqual([])
+  })
+
   it('is not one of another cluster', async () => {
     const network = createKubeNetwork({ services: [{ ...LOCAL, announcers: [1] }], stale: { 3: [OTHER] } })
     const isApi = ({ hostname, row }) => hostname === 'node3' && row.port === 443
@@ -277,6 +309,35 @@ it('an autoscaled node leaves quietly in a silence', async () => {
   expect(listPages(await pipeline.run(300))).toEqual([])
 })
 
+it('the services follow the changes of a node as if they were read again', async () => {
+  const model = new NetworkModel()
+  const network = createKubeNetwork()
+  const read = async (own = new NetworkModel()) => {
+    const { services, lags } = findClusters(
+      await loadReachability({ store: network.reader(), model: async () => own }, NOW),
+    )
+    return [services.map(({ name, endpoints }) => `${name} ${endpoints}`).sort(), lags]
+  }
+  await read(model)
+  const moved = [{ pods: ['10.244.3.7'] }]
+  for (const cluster of [
+    { services: moved, stale: { 1: [{}] } },
+    { stale: { 2: [] } },
+    { services: [] },
+    {},
+  ]) {
+    const rows = createKubeNetwork(cluster).rows('kube-service')
+    for (const { hostname, row } of network.rows('kube-service'))
+      model.apply(hostname, 'kube-service', formatRowKey(kubeServiceTable, row), () => undefined)
+    network.drop('kube-service', () => true)
+    for (const one of rows) {
+      model.apply(one.hostname, 'kube-service', formatRowKey(kubeServiceTable, one.row), () => one)
+      network.put('kube-service', one.hostname, one.row)
+    }
+    expect(await read(model)).toEqual(await read())
+  }
+})
+
 describe('the name', () => {
   const trace = (source, target = WEB) => ask(createKubeNetwork(), 'trace', [], { target, source })
 
@@ -297,6 +358,20 @@ describe('the name', () => {
       { address: '10.244.2.5', service: WEB, role: 'endpoint' },
       { hostname: 'node1' },
     ])
+  })
+
+  it('labels one series of the metrics', async () => {
+    const network = createKubeNetwork()
+    announce(network, '10.96.0.10/32', [1])
+    putChain(network, 'node1', 'prerouting', ['ip daddr 10.96.0.10 dnat ip to 10.244.1.5:8080'], 'nat')
+    const baseline = Baseline.of((await network.learn()).baseline)
+    const items = listFlowItems(
+      [],
+      baseline,
+      { outages: new Map(), gaps: new Map(), recordedUntil: NOW },
+      NOW,
+    )
+    expect(items).toEqual([{ name: WEB, origin: 'kubernetes', service: 'tcp/80', isLost: false }])
   })
 
   it('is in the impact of the node that it depends on', async () => {
