@@ -11,7 +11,7 @@ import type { RuleProblem } from '../../network/expectations/intent/rule-parts.t
 import type { RulePlan } from '../../network/expectations/intent/rule-plan.ts'
 import { createServicePlanner } from '../../network/expectations/kubernetes/service-plans.ts'
 import { listServiceAddressKeys } from '../../network/expectations/kubernetes/workload-prefixes.ts'
-import type { PathStop, TracePath } from '../../network/forwarding/path.ts'
+import type { PathStop, TraceHop, TracePath } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { getFact, identifyStop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
@@ -52,17 +52,21 @@ function blameNode(snapshot: NetworkState, { rule }: RulePlan, problem: RuleProb
   const { stop, example } = problem
   const { source, destination } = example
   const { ip } = destination
-  const { announcers, isRouted, nodes, agreedEndpoints } = destination.service!
+  const { announcers, gateways, nodes, agreedEndpoints } = destination.service!
   if (stop?.verdict !== 'dropped') return problem
   const isUnrouted = isGap(stop, snapshot)
   const announcer = formatNames(announcers, 2) || 'any node'
-  if (isUnrouted && !isRouted) return { ...problem, reason: `${ip} is no longer announced by ${announcer}` }
+  if (isUnrouted && gateways.length === 0)
+    return { ...problem, reason: `${ip} is no longer announced by ${announcer}` }
   if (!isUnrouted && !agreedEndpoints) return problem
   // The graph and a trace may place a loop at different nodes.
   const isSameStop = (other: PathStop) =>
     other.reason.code === 'routing-loop' ? isUnrouted : identifyStop(other) === identifyStop(stop)
   const findFault = ({ end, hops, packet }: TracePath): PathStop | undefined => {
-    const hostname = hops.find((hop) => nodes.has(hop.hostname))?.hostname
+    // Nothing else shows that a node without any rules is in the cluster.
+    const isNode = ({ hostname }: TraceHop, i: number) =>
+      nodes.has(hostname) || (i > 0 && gateways.includes(hops[i - 1]!.hostname))
+    const hostname = hops.find(isNode)?.hostname
     const sentTo = packet?.destination ?? ip
     if (hostname === undefined || end.verdict !== 'dropped' || !isSameStop(end)) return undefined
     if (sentTo === ip) return isUnrouted ? toDrop('service-unserved', { hostname, ip }) : undefined

@@ -257,3 +257,25 @@ describe('missing data', () => {
     expect((await search('10.1.10.11', { send: failOn('lldp') })).level).toBe('unknown')
   })
 })
+
+describe('a Kubernetes service', () => {
+  beforeEach(() => {
+    const put = (name: string, address: string, endpoints: string[]) =>
+      network.put('server01', 'kube-service', {
+        ...{ name, type: 'cluster-ip', family: 'ip', address, protocol: 'tcp', port: 80, endpoints },
+      })
+    put('default/kubernetes:https', '10.96.0.1', ['10.9.0.1:6443'])
+    put('default/web:http', '10.96.0.10', ['10.244.1.5:8080'])
+    put('default/web-old:http', '10.96.0.11', [])
+  })
+
+  it.each([
+    ['default/web:http', 'default/web:http is a Kubernetes service with 1 endpoint', undefined],
+    ['default/web', 'default/web:http is a Kubernetes service with 1 endpoint', undefined],
+    ['default/web-old', 'default/web-old:http is a Kubernetes service with no endpoints', 'warning'],
+    ['10.96.0.10', '10.96.0.10 is an address of the Kubernetes service default/web:http', undefined],
+    ['10.244.1.5', '10.244.1.5 is an endpoint of the Kubernetes service default/web:http', undefined],
+  ])('is found by %s', async (text, headline, level) => {
+    expect(await search(text)).toMatchObject({ headline, level })
+  })
+})

@@ -190,7 +190,11 @@ export class ReachEvaluator {
       toPairResult({ hostname, stop: toDrop(code, { hostname, ip }) })
     if (!stop || (exit && service!.nodes.has(hostname))) return toResult('service-unserved')
     // While another router has its route, the one without an agent may lead there.
-    if (exit && !service!.isRouted && this.context.network.findRoute(exit, ip)?.prefix.length === 0)
+    if (
+      exit &&
+      service!.gateways.length === 0 &&
+      this.context.network.findRoute(exit, ip)?.prefix.length === 0
+    )
       return toResult('service-unrouted')
     return toPairResult({ hostname, stop: this.lag.doubt(hostname, stop, ip) })
   }

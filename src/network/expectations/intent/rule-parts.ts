@@ -34,7 +34,8 @@ export interface RuleDestination {
     readonly nodes: ReadonlySet<string>
     /** Those of them that announce the address, or should. */
     readonly announcers: readonly string[]
-    readonly isRouted: boolean
+    /** The routers that hand its packets to them; none if it is not routed. */
+    readonly gateways: readonly string[]
     /** The endpoints that most nodes have, if some have others. */
     readonly agreedEndpoints: readonly string[] | undefined
   }

@@ -67,7 +67,7 @@ class ClusterFinder {
   }
 }
 
-/** Nodes that share an API server are one cluster. Those that know none are another. */
+/** Nodes that share an API server are one cluster. The others join it, if there is only one. */
 function groupNodes({ byName }: ServiceVersions): SourceSet[] {
   const others = new SourceSet()
   for (const versions of byName.values()) for (const { holders } of versions.values()) others.addAll(holders)
@@ -81,6 +81,7 @@ function groupNodes({ byName }: ServiceVersions): SourceSet[] {
     groups = [...groups.filter((group) => !joined.includes(group)), merged]
     others.removeAll(holders)
   }
+  if (groups.length === 1) return [groups[0]!.holders.addAll(others)]
   return [...groups.map(({ holders }) => holders), others].filter(({ isEmpty }) => !isEmpty)
 }
 

@@ -40,7 +40,8 @@ class ServicePlanner {
   private readonly hosts: ReadonlySet<string>
 
   constructor(snapshot: NetworkState) {
-    const { services, nodes } = findClusters(snapshot)
+    const services = listServices(snapshot)
+    const nodes = new Set([...new Set(services.map((one) => one.nodes))].flatMap((some) => [...some]))
     this.network = findPaths(snapshot).network
     this.addresses = new NodeAddresses(snapshot, this.network)
     const hosts = new Set(findEndpoints(snapshot).hosts.map(({ hostname }) => hostname))
@@ -89,7 +90,7 @@ class ServicePlanner {
     }
     const served = {
       announcers: listAnnouncers(flow),
-      isRouted: flow.route !== undefined,
+      gateways: flow.route?.gateways ?? [],
       nodes: service.nodes,
       agreedEndpoints: service.isDisputed ? service.endpoints : undefined,
     }
@@ -111,7 +112,8 @@ class ServicePlanner {
     const { nodes } = findClusters(snapshot)
     // Two clusters may have a service with the same name and address.
     const isOwn = (origins: readonly string[], service: KubeService) =>
-      origins.some((name) => service.nodes.has(name)) || !origins.some((name) => nodes.has(name))
+      origins.every((name) => !nodes.has(name)) ||
+      origins.some((name) => nodes.has(name) && service.nodes.has(name))
     const ranked = services.flatMap((service) =>
       service.addresses.flatMap(({ ip, protocol, port, isExternal }) => {
         // A host that is its own endpoint needs no translation.
@@ -133,6 +135,18 @@ class ServicePlanner {
     ranked.sort((a, b) => compareStrings(a.rank, b.rank) || compareStrings(a.flow.key.text, b.flow.key.text))
     return [...Map.groupBy(ranked, ({ flow }) => flow.key).values()].map(([first]) => first!.flow)
   }
+}
+
+/** A node that has lost all its rules stays in its cluster while it is known to announce an address. */
+function listServices(snapshot: NetworkState): readonly KubeService[] {
+  const { services, nodes } = findClusters(snapshot)
+  const learned = Baseline.of(snapshot.baseline).list('kube')
+  const emptied = new Set(learned.flatMap(([, { origins }]) => origins)).difference(nodes)
+  if (emptied.size === 0) return services
+  return [...Map.groupBy(services, (service) => service.nodes)].flatMap(([members, some]) => {
+    const all = members.union(emptied)
+    return some.map((service) => ({ ...service, nodes: all }))
+  })
 }
 
 /** Returns the nodes that announce an address, or else those that should. */

@@ -116,6 +116,16 @@ describe('pages once, and names the node', () => {
       () => createKubeNetwork().drop('ruleset', ({ hostname }) => hostname === 'node3'),
       `${WEB}: node3 receives the packets for ${VIP}, and no rule sends them to an endpoint`,
     ],
+    ...[{}, LOCAL].map((service) => [
+      'the node has lost all its rules',
+      service,
+      () =>
+        ['ruleset', 'kube-service'].reduce(
+          (network, table) => network.drop(table, ({ hostname }) => hostname === 'node1'),
+          withService(service),
+        ),
+      `${WEB}: node1 receives the packets for ${VIP}, and no rule sends them to an endpoint`,
+    ]),
     [
       'a node without a local endpoint announces it',
       LOCAL,
