@@ -81,6 +81,8 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
       isOfNode ? `${code} ${getFact(stop, 'hostname')}` : signature,
       // All hosts of a subnet lose their gateway together.
       ...(code === 'next-hop-dead' && !isLinkLocal(ip) ? [`${code} ${ip}`] : []),
+      // The nodes of a cluster often lose the rules of a service together.
+      ...(code === 'service-unserved' || code === 'service-outdated' ? [`${code} ${ip}`] : []),
     ],
     title: formatDropTitle(stop) ?? formatSentence(stop),
     ...(isFilterDrop(stop) && { isFilter: true }),

@@ -7,6 +7,7 @@ import { loadReachability } from '../../../../src/query/checks/baseline-handler.
 import { listFlowItems } from '../../../../src/query/metrics/flow-metrics.ts'
 import { formatRowKey } from '../../../../src/tables/core/table.ts'
 import { kubeServiceTable } from '../../../../src/tables/l3/kube-service.ts'
+import { collectKubeProxy, KUBE_PROXY_MODES, readKubeProxyRules } from '../../../support/kube-proxy.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { createPipeline } from '../../../support/notifier/change-pages.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
@@ -389,6 +390,42 @@ describe('the name', () => {
     const listLost = async (hostname) =>
       (await ask(network, 'impact', [], {}, hostname)).impact.flatMap(({ flows = [] }) => flows)
     expect([await listLost('node1'), await listLost('node3')]).toEqual([[WEB], []])
+  })
+})
+
+describe.each(KUBE_PROXY_MODES)('the real rules of the mode %s', (mode) => {
+  /** The rules are those of node1, which has no pod of `local-away`. */
+  function create(...ips: string[]) {
+    const network = createKubeNetwork({ services: [] })
+    const { ruleset, services } = collectKubeProxy(mode, readKubeProxyRules(mode))
+    for (const [table, rows] of Object.entries({ ruleset, 'kube-service': services })) {
+      network.drop(table, () => true)
+      for (const node of NODES) for (const row of rows) network.put(table, `node${node}`, row)
+    }
+    for (const ip of ips) announce(network, `${ip}/32`, [1])
+    return network
+  }
+
+  it('become flows', async () => {
+    const network = await create('192.0.2.10', '192.0.2.12', '192.0.2.13', '192.0.2.14').learn()
+    const { flows } = await ask(network, 'flows')
+    expect(flows.map(({ name, to, state }) => `${name} ${to} ${state}`)).toEqual([
+      'default/local-away:http 192.0.2.13 dropped',
+      'default/empty:http 192.0.2.15 no endpoints',
+      'default/empty:http 192.0.2.51 no endpoints',
+      'default/sticky:http 192.0.2.14 unverified',
+      'default/local-here:http 192.0.2.12 delivered',
+      'default/web:http 192.0.2.10 delivered',
+      'default/web:https 192.0.2.10 delivered',
+    ])
+    expect(countExpected(network)).toBe(4)
+  })
+
+  it('page for a withdrawal', async () => {
+    const pipeline = await (await watch(create('192.0.2.12'))).report(create()).run(60)
+    expect(listPages(pipeline)).toEqual([
+      expect.stringContaining('default/local-here:http: 192.0.2.12 is no'),
+    ])
   })
 })
 
