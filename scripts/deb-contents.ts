@@ -1,7 +1,15 @@
 /** The file layout of the Debian packages. */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join, parse } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { resolvePaths } from '../src/base/platform/paths.ts'
@@ -150,7 +158,7 @@ export function unitText(root: string, unit: string): string {
 function stageAgent(staging: string, { root, version, cpu, cache, time }: Build): void {
   const node = ensurePackage(root, `node_modules/node-linux-${cpu}`, cache)
   const from = (file: string) => readFileSync(join(root, 'packaging/netq-agent', file), 'utf8')
-  put(staging, `${LIB}/node`, readFileSync(join(node, 'bin/node')), 0o755)
+  putProgram(staging, 'node', readFileSync(join(node, 'bin/node')))
   put(staging, `${LIB}/package.json`, `${JSON.stringify({ name: 'netq', version, type: 'module' })}\n`)
   put(staging, `${LIB}/netq-standby.pl`, readFileSync(join(root, 'dist/netq-standby.pl')))
   put(staging, `${LIB}/replace-nvidia-netq`, from('replace-nvidia-netq'), 0o755)
@@ -179,7 +187,7 @@ function stageServer(staging: string, { root, version }: Build): void {
   const release = readFileSync(join(root, 'packaging/netq-ts/app-release'), 'utf8')
   put(staging, 'etc/app-release', release.replace('@version@', version))
   for (const name of ['cts-backup', 'cts-support']) {
-    put(staging, `usr/sbin/${name}`, `#!/bin/sh\nexec /${LIB}/node /${LIB}/${name}.js "$@"\n`, 0o755)
+    put(staging, `usr/sbin/${name}`, `#!/bin/sh\nexec /${LIB}/bin/node /${LIB}/${name}.js "$@"\n`, 0o755)
   }
   for (const name of ['step-down', 'store-engine'])
     put(staging, `${LIB}/${name}`, readFileSync(join(root, 'packaging/netq-ts', name)), 0o755)
@@ -217,6 +225,15 @@ export function stageDownloads(
   serve('control', control.replace('Installed-Size: @size@\n', ''))
   serveScript('join.sh')
   put(staging, 'usr/share/doc/netq-downloads/copyright', readFileSync(join(root, 'packaging/copyright')))
+}
+
+/**
+ * SELinux gives a file below /usr/lib the type `bin_t` only in a directory named `bin`. Any other type leaves
+ * a service in systemd's own domain, where V8 cannot start. The link keeps the path of release 0.4.0.
+ */
+export function putProgram(staging: string, name: string, content: string | Uint8Array): void {
+  put(staging, `${LIB}/bin/${name}`, content, 0o755)
+  symlinkSync(`bin/${name}`, join(staging, LIB, name))
 }
 
 function put(staging: string, path: string, content: string | Uint8Array, mode = 0o644): void {

@@ -139,7 +139,7 @@ function readSourceTime(): Date {
 function writeControl(name: Package | 'netq-downloads', { version, arch, staging }: DebBuild): void {
   const source = join(root, 'packaging', name)
   const folder = join(staging, 'DEBIAN')
-  const files = listFiles(staging)
+  const files = listFiles(staging).filter((path) => lstatSync(join(staging, path)).isFile())
   const size = files.reduce((sum, path) => sum + Math.ceil(lstatSync(join(staging, path)).size / 1024), 0)
   const libraries = listLibraryDependencies(
     files.map((path) => readLinkerNeeds(readFileSync(join(staging, path)))),
@@ -189,7 +189,7 @@ function normalize(staging: string, time: Date): void {
     const path = join(staging, item.name)
     if (item.isDirectory()) normalize(path, time)
     else if (staging.endsWith('/etc/sudoers.d')) chmodSync(path, 0o440)
-    else chmodSync(path, isExecutable(path) ? 0o755 : 0o644)
+    else if (item.isFile()) chmodSync(path, isExecutable(path) ? 0o755 : 0o644)
     lutimesSync(path, time, time)
   }
   chmodSync(staging, 0o755)

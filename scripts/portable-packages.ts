@@ -12,13 +12,16 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { expandServices } from './deb-contents.ts'
+import { expandServices, putProgram } from './deb-contents.ts'
 import { SetupError } from './setup-error.mjs'
 
 const ROOT = dirname(import.meta.dirname)
 const SOURCE_DIR = join(ROOT, 'packaging/portable')
 const RPM_TARGETS = { amd64: 'x86_64', arm64: 'aarch64' } as const
 const DEBIAN_ONLY_PATHS = ['DEBIAN', 'lib', 'usr/share/lintian', 'usr/lib/netq/replace-nvidia-netq']
+/** The Debian package keeps this, because dpkg prompts when a conffile that was edited changes. */
+const DEBIAN_REOPEN_LOGS = '/usr/lib/rsyslog/rsyslog-rotate'
+const REOPEN_LOGS = 'systemctl kill -s HUP rsyslog.service 2>/dev/null || true'
 
 interface PortableBuild {
   /** The staged Debian package. Its parent directory serves as scratch space. */
@@ -43,11 +46,13 @@ export function buildPortablePackages(
   const scratch = join(dirname(staging), `portable-${arch}`)
   const top = join(scratch, `netq-agent-${version}`)
   const files = join(top, 'root')
-  cpSync(staging, files, { recursive: true, preserveTimestamps: true })
+  cpSync(staging, files, { recursive: true, preserveTimestamps: true, verbatimSymlinks: true })
   renameSync(join(files, 'lib/systemd'), join(files, 'usr/lib/systemd'))
   for (const path of DEBIAN_ONLY_PATHS) rmSync(join(files, path), { recursive: true })
   const manage = expandServices('netq-agent', readFileSync(join(SOURCE_DIR, 'manage-agent'), 'utf8'))
-  writeFileSync(join(files, 'usr/lib/netq/manage-agent'), manage, { mode: 0o755 })
+  putProgram(files, 'manage-agent', manage.replace('@reopen-logs@', REOPEN_LOGS))
+  const rotation = join(files, 'etc/logrotate.d/netq-agent')
+  writeFileSync(rotation, readFileSync(rotation, 'utf8').replace(DEBIAN_REOPEN_LOGS, REOPEN_LOGS))
   copyFileSync(join(SOURCE_DIR, 'install'), join(top, 'install'))
   const stable = ['--sort=name', '--owner=0', '--group=0', `--mtime=${time.toISOString()}`]
   run('tar', [...stable, '-I', 'gzip -3n', '-cf', `${stem}.tar.gz`, '-C', scratch, basename(top)], time)

@@ -20,7 +20,11 @@ fail() {
 }
 refuse() { fail "$*. Nothing was changed."; }
 has() { command -v "$1" >/dev/null; }
-fetch() { curl --fail --silent --show-error --globoff --insecure --pinnedpubkey "$key" --connect-timeout 10 "$@"; }
+# The agent uses no proxy either. The package manager still uses that of the shell.
+fetch() {
+	curl --fail --silent --show-error --globoff --noproxy '*' --insecure --pinnedpubkey "$key" \
+		--connect-timeout 10 "$@"
+}
 
 # run_logged <command>...: writes the output to `log`, and shows its last line while the command is slow.
 run_logged() {
@@ -100,7 +104,9 @@ install_package() {
 	run_logged fetch --speed-time 60 --output "$package" "$url/$package" ||
 		refuse "cannot download $package: $(cat log)"
 	echo "$checksum" | sha256sum --check --status || refuse "$package does not match its checksum"
-	[ $format != deb ] || download_recommended
+	installer=$format
+	[ $format != deb ] || download_with_apt
+	if [ $format = rpm ] && has dnf; then download_with_dnf; fi
 	echo "Installing $package."
 	run_logged unpack || fail "the installation failed. Fix this, and run the line again:
 $(tail -n 15 log)"
@@ -112,7 +118,7 @@ APT_OPTIONS='--yes -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold
 
 # Only the download has a deadline, because an interrupted dpkg would need a repair.
 # shellcheck disable=SC2086
-download_recommended() {
+download_with_apt() {
 	echo "Asking the package mirror for optional packages, for at most $MIRROR_SECONDS s."
 	# This waits for another apt's lock, which must not count as the mirror's time.
 	run_logged apt-get check $APT_OPTIONS || true
@@ -122,10 +128,24 @@ download_recommended() {
 	echo 'The mirror did not deliver them. Continuing without.'
 }
 
+DNF_OPTIONS='--assumeyes --setopt=timeout=10 --setopt=retries=1'
+
+# rpm installs neither dependencies nor recommendations, but needs no mirror.
+# shellcheck disable=SC2086
+download_with_dnf() {
+	echo "Asking the package mirror for dependencies and optional packages, for at most $MIRROR_SECONDS s."
+	if run_logged timeout $MIRROR_SECONDS dnf install $DNF_OPTIONS --downloadonly "./$package"; then
+		installer=dnf
+	else
+		echo "dnf did not deliver them. Continuing without. $(tail -n 1 log)"
+	fi
+}
+
 unpack() {
 	# shellcheck disable=SC2086
-	case $format in
+	case $installer in
 	deb) DEBIAN_FRONTEND=noninteractive apt-get install $APT_OPTIONS --no-remove $recommends "./$package" ;;
+	dnf) dnf install $DNF_OPTIONS "./$package" ;;
 	rpm) rpm --upgrade "$package" ;;
 	*) tar -xzf "$package" && sh "netq-agent-$VERSION/install" ;;
 	esac

@@ -20,7 +20,11 @@ fail() {
 }
 refuse() { fail "$*. Nothing was changed."; }
 has() { command -v "$1" >/dev/null; }
-fetch() { curl --fail --silent --show-error --globoff --insecure --pinnedpubkey "$key" --connect-timeout 10 "$@"; }
+# The agent uses no proxy either. The package manager still uses that of the shell.
+fetch() {
+	curl --fail --silent --show-error --globoff --noproxy '*' --insecure --pinnedpubkey "$key" \
+		--connect-timeout 10 "$@"
+}
 is_member() { grep -Eqs '"formed": *true' /etc/cts/cluster.json; }
 
 # run_logged <command>...: writes the output to `log`, and shows its last line while the command is slow.
@@ -128,7 +132,7 @@ join_cluster() {
 	echo "Joining as $self."
 	present_token "$(openssl x509 -in /etc/cts/identity.crt -noout -fingerprint -sha256 | cut -d= -f2)"
 	pins=$(sed -n 's/\(.*\) \(.*\)/{"server":"\1","fingerprint":"\2"}/p' servers | paste -sd,)
-	curl --fail --silent --show-error --unix-socket /run/cts/cts-auth-admin.sock --output /dev/null \
+	curl --fail --silent --show-error --noproxy '*' --unix-socket /run/cts/cts-auth-admin.sock --output /dev/null \
 		--header 'content-type: application/json' --data "{\"pins\":[$pins]}" http://localhost/v1/setup/pins ||
 		fail "cannot pin the certificates of the cluster. For a new line, run on $address: netq setup join $self"
 	# shellcheck disable=SC2046

@@ -25,10 +25,10 @@ The netq command queries the servers and configures the agent.
 cp -a %{staging}/. %{buildroot}
 
 %post
-if [ "$1" = 1 ]; then /usr/lib/netq/manage-agent install; else /usr/lib/netq/manage-agent upgrade; fi
+if [ "$1" = 1 ]; then /usr/lib/netq/bin/manage-agent install; else /usr/lib/netq/bin/manage-agent upgrade; fi
 
 %preun
-if [ "$1" = 0 ]; then /usr/lib/netq/manage-agent remove; fi
+if [ "$1" = 0 ]; then /usr/lib/netq/bin/manage-agent remove; fi
 
 %postun
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi

@@ -22,9 +22,22 @@ const HOSTS = ['server', 'deb', 'rpm', 'tar'].map((name, i) => ({
   netAdmin: true,
 }))
 const DOWNLOADS = '/usr/share/netq/downloads'
+const ROTATION = '/etc/logrotate.d/netq-agent'
+const DEBIAN_ROTATE_SCRIPT = '/usr/lib/rsyslog/rsyslog-rotate'
 /** A fake of Red Hat's base packages. It makes the real rpm the package manager of a Debian machine. */
 const FAKE_BASE_SPEC = `Name: glibc\nVersion: 2.28\nRelease: 1\nSummary: fake\nLicense: none
 Provides: libstdc++ systemd iproute /usr/sbin/useradd /bin/sh\n%description\n%files\n`
+/** A fake of dnf. It logs its arguments, and its mirror is down until /mirror exists. */
+const FAKE_DNF = `#!/bin/sh
+echo "$*" >>/dnf.log
+[ -e /mirror ] || { echo 'Failed to download metadata'; exit 1; }
+for package; do [ "$package" != --downloadonly ] || exit 0; done
+exec rpm --upgrade "$package"
+`
+/** The paths with the type `bin_t`, from corecommands.fc of RHEL 9's SELinux policy. */
+const BIN_TYPE_PATTERN = /^\/usr\/(.*\/)?s?bin\//
+/** A hardened node, whose shell has a proxy that does not reach the server. */
+const HARDENED_SHELL = 'umask 027; export https_proxy=http://127.0.0.1:3128 TMPDIR=/noexec'
 
 const blocker = findMachineBlocker()
 const receiver = new RemoteReceiver()
@@ -38,9 +51,9 @@ const run = (name, command) => expectSuccess(type(name, command))
 const findLine = (output) => /^\(k=.*\)/m.exec(output)[0]
 
 /** A script, because sudo and the journal would show a token in the arguments of the test's own shell. */
-function paste(name, text = line) {
+function paste(name, text = line, shell = 'bash') {
   writeFileSync(join(set.getMachine(name).root, 'pasted'), text, { mode: 0o644 })
-  return type(name, 'bash /pasted')
+  return type(name, `${shell} /pasted`)
 }
 
 /** Runs `npm run install:server` with packages that are already built, since the machine has no network. */
@@ -107,7 +120,10 @@ function defineTests() {
     for (const scope of [page, page.locator('form')])
       await scope.getByRole('button', { name: 'Create the install line' }).click()
     await run('tar', 'sudo rm /usr/bin/apt-get')
-    const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
+    await run('tar', 'sudo mkdir /noexec && sudo mount -t tmpfs -o noexec tmpfs /noexec')
+    // As root, because sudo would drop the variables.
+    const script = `${HARDENED_SHELL}; ${await page.locator('.steps code').textContent()}`
+    const output = await expectSuccess(paste('tar', script, 'sudo bash'))
     expect(output).toMatch(/Installing \S+\.tar\.gz\..*tar: Fresh\s*$/s)
     await page.getByText('2 nodes reporting.').waitFor()
     expect(await run('server', 'netq show flow-learning')).toContain('is on')
@@ -198,6 +214,7 @@ function defineTests() {
 
   it('installs the Debian package and the RPM, and is safe to run twice', async () => {
     writeFileSync(join(set.getMachine('rpm').root, 'fake.spec'), FAKE_BASE_SPEC)
+    writeFileSync(join(set.getMachine('rpm').root, 'usr/bin/dnf'), FAKE_DNF, { mode: 0o755 })
     await run('rpm', 'rpmbuild -bb /fake.spec && sudo rpm -i ~/rpmbuild/RPMS/*/*.rpm')
     for (const name of ['deb', 'rpm']) {
       expect(await expectSuccess(paste(name))).toMatch(
@@ -210,6 +227,18 @@ function defineTests() {
       expect(await run(name, `netq ${name} show agents`)).toContain('Fresh')
     }
   })
+
+  it.each(['rpm', 'tar'])(
+    '%s: every program has a path that SELinux lets a service start from',
+    async (name) => {
+      const programs = await run(name, 'find /usr/lib/netq /usr/bin/netq -type f -perm /111')
+      const started = await run(name, "systemctl cat netq-agent netqd | sed -n 's/^Exec[A-Za-z]*=//p'")
+      expect(programs).toContain('/bin/node\n')
+      for (const path of (programs + started).trim().split('\n'))
+        expect(path.split(' ')[0]).toMatch(BIN_TYPE_PATTERN)
+      expect(await run(name, 'readlink -e /usr/lib/netq/node')).toBe('/usr/lib/netq/bin/node\n')
+    },
+  )
 
   it('refuses to run on a server, and starts a stopped agent with the configuration it has', async () => {
     expect((await paste('server')).err).toContain('this is a telemetry server')
@@ -253,6 +282,10 @@ function defineTests() {
       'deb',
       `sudo sed -i '/^Package: netq-agent/,/^Version/s/${VERSION}/0.3.9/' /var/lib/dpkg/status`,
     )
+    // The runtime and the log rotation of release 0.4.0.
+    await run('tar', 'sudo cp --remove-destination /usr/lib/netq/bin/node /usr/lib/netq/node')
+    await run('tar', `sudo sed -i 's#systemctl.*#${DEBIAN_ROTATE_SCRIPT}#' ${ROTATION}`)
+    await run('rpm', 'sudo touch /mirror')
     for (const name of ['deb', 'rpm', 'tar']) {
       const pid = await run(name, `${older}; systemctl show -P MainPID netq-agent`)
       expect(await expectSuccess(paste(name, line.replace(/enrol_\S+/, '')))).toMatch(
@@ -260,7 +293,23 @@ function defineTests() {
       )
       expect(await run(name, 'netq --version')).toContain(VERSION)
       expect(await run(name, 'systemctl show -P MainPID netq-agent')).not.toBe(pid)
+      expect(await run(name, 'readlink -e /usr/lib/netq/node')).toBe('/usr/lib/netq/bin/node\n')
     }
+  })
+
+  it('installed the RPM with rpm while the mirror was down, and upgraded it with dnf', async () => {
+    const calls = (await run('rpm', 'cat /dnf.log')).trim().split('\n')
+    expect(calls.map((call) => call.includes('--downloadonly'))).toEqual([true, true, false])
+  })
+
+  it.each(['rpm', 'tar'])("%s: rotates the logs without Debian's script", async (name) => {
+    const hasLog = async () => (await type(name, 'test -s /var/log/netq-agent.log')).status === 0
+    await until('the agent has logged', hasLog)
+    await run(name, `sudo rm ${DEBIAN_ROTATE_SCRIPT} && sudo logrotate --force ${ROTATION}`)
+    await until('rsyslog writes to a new file', async () => {
+      await run(name, 'logger --tag netq-agent rotated')
+      return hasLog()
+    })
   })
 
   it('four nodes without fping, which came one after the other, have sent one warning', async () => {

@@ -36,10 +36,10 @@ const LOGIN_SCRIPT = `
  * it would resume without qemu.
  */
 const EMULATE_SCRIPT = `
-  dpkg-divert --no-rename --divert /usr/lib/netq/node.arm64 --add /usr/lib/netq/node
-  mkdir -p /usr/lib/netq
-  printf '#!/bin/sh\\nNETQ_IDLE_SECONDS=0 exec qemu-aarch64 /usr/lib/netq/node.arm64 "$@"\\n' > /usr/lib/netq/node
-  chmod +x /usr/lib/netq/node`
+  dpkg-divert --no-rename --divert /usr/lib/netq/bin/node.arm64 --add /usr/lib/netq/bin/node
+  mkdir -p /usr/lib/netq/bin
+  printf '#!/bin/sh\\nNETQ_IDLE_SECONDS=0 exec qemu-aarch64 /usr/lib/netq/bin/node.arm64 "$@"\\n' > /usr/lib/netq/bin/node
+  chmod +x /usr/lib/netq/bin/node`
 
 const blocker = findMachineBlocker()
 if (blocker !== undefined) it('other platforms', () => skip(blocker))
@@ -94,7 +94,7 @@ function defineTests({ server, engine, node }: Platforms): void {
   })
 
   it("reports the node's devices and routes", async () => {
-    const cpu = await run('switch', '/usr/lib/netq/node --print process.arch')
+    const cpu = await run('switch', '/usr/lib/netq/bin/node --print process.arch')
     expect(cpu).toBe(`${isEmulated ? 'arm64' : process.arch}\n`)
     await run(
       'switch',
@@ -150,7 +150,7 @@ function defineTests({ server, engine, node }: Platforms): void {
 
   it('logs a local account in to the console', async () => {
     await run('ts01', 'echo cumulus:s3cret | chpasswd')
-    const argv = ['NODE_TLS_REJECT_UNAUTHORIZED=0', '/usr/lib/netq/node', '--eval', LOGIN_SCRIPT]
+    const argv = ['NODE_TLS_REJECT_UNAUTHORIZED=0', '/usr/lib/netq/bin/node', '--eval', LOGIN_SCRIPT]
     expect(await cluster.set.getMachine('ts01').system('env', ...argv)).toMatchObject({ out: '403 200\n' })
   })
 

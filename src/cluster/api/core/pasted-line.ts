@@ -32,7 +32,8 @@ export function formatPastedLine(
   const steps = [
     `k=${keyPin} f=$(mktemp)`,
     `trap 'rm "$f"' EXIT`,
-    `curl -fgksSo "$f" --pinnedpubkey $k '${url}'`,
+    // The agent will connect directly, whatever proxy the shell has.
+    `curl -fgksSo "$f" --noproxy '*' --pinnedpubkey $k '${url}'`,
     `echo "${checksum} *$f" | sha256sum -c --quiet`,
     `echo ${token} | sh "$f" ${[address, '$k', ...moreArguments].join(' ')}`,
   ]

@@ -22,7 +22,7 @@ test.each(names)('%s has a unit that runs the declared command', (name) => {
   const text = read('units', `${unit}.service`)
   const [started] = /^ExecStart=.*$/m.exec(text) ?? []
   const file = command?.find((word) => typeof word === 'object')?.file
-  const script = ['/usr/lib/netq/node', ...nodeOptions, `/usr/lib/netq/${name}.js`].join(' ')
+  const script = ['/usr/lib/netq/bin/node', ...nodeOptions, `/usr/lib/netq/${name}.js`].join(' ')
   const program = command ? resolvePaths('/')[file!] : script
   expect(started).toContain(program)
   if (!writesOwnLog) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
