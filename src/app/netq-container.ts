@@ -22,7 +22,7 @@ import { issueOneTimePassword } from './container/first-login.ts'
 import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from './container/health.ts'
 import { LogForwarder } from './container/log-forwarder.ts'
 import { runProgram, stepDown } from './container/run-command.ts'
-import { configureAgent, isServerListPending, submitServerList } from './container/server-list.ts'
+import { configureAgent, isServerListPending, pinServers, submitServerList } from './container/server-list.ts'
 import { runServiceCommand } from './container/service-command.ts'
 import { ServiceMonitor } from './container/service-monitor.ts'
 import {
@@ -106,6 +106,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     const { paths, log, role } = this.deps
     const settings = parseContainerSettings(role, process.env)
     this.prepareFiles()
+    if (role === 'agent') pinServers(settings, paths, join(OWN_STATE_DIR, 'pins'))
     if (role === 'agent') await configureAgent(settings, join(OWN_STATE_DIR, 'agent-settings'))
     if (role === 'agent' && settings.apiToken) writeNodeApiToken(paths, settings.apiToken)
     const files = [...Object.values(paths.logs), paths.backupLog]

@@ -6,14 +6,12 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { LabNetwork } from '../../lab/cluster/netns.ts'
 import { endChild } from '../../lab/util/child.ts'
-import { ensureCondaFile } from '../../lab/util/conda.ts'
 import { VERSION } from '../../src/version.ts'
+import { CHART, ensureKubernetesProgram } from '../support/helm.ts'
 import { until } from '../support/until.ts'
 
-const CHART = join(import.meta.dirname, '../../packaging/helm/netq-agent')
 const ADDRESS = '10.0.0.5'
-const findProgram = (name) =>
-  ensureCondaFile('kubernetes', ['kubernetes-server', 'kubernetes-helm', 'etcd'], `bin/${name}`)
+const FINGERPRINT = Array(32).fill('AB').join(':')
 
 it('a real API server accepts the chart, its upgrade and its removal', { timeout: 600_000 }, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'helm-'))
@@ -26,7 +24,10 @@ it('a real API server accepts the chart, its upgrade and its removal', { timeout
   const [enter, ...inside] = network.inside(ADDRESS)
   const options = { cwd: folder, env: { PATH: process.env.PATH, HOME: folder } }
   const start = (name, ...args) => {
-    const child = spawn(enter, [...inside, findProgram(name), ...args], { ...options, stdio: 'ignore' })
+    const child = spawn(enter, [...inside, ensureKubernetesProgram(name), ...args], {
+      ...options,
+      stdio: 'ignore',
+    })
     onTestFinished(() => endChild(child))
   }
   const run = (...argv) =>
@@ -43,11 +44,20 @@ it('a real API server accepts the chart, its upgrade and its removal', { timeout
   )
   const url = 'https://127.0.0.1:6443'
   const get = (path) => run('curl', '-fsk', '--oauth2-bearer', 'test', url + path)
+  const post = (path, body) =>
+    JSON.parse(run('curl', '-sk', '--oauth2-bearer', 'test', '--json', JSON.stringify(body), url + path))
+  /** Does what the DaemonSet's controller would do, in a namespace with this level of Pod Security. */
+  const createPod = (level, spec) => {
+    const labels = { 'pod-security.kubernetes.io/enforce': level }
+    post('/api/v1/namespaces', { metadata: { name: level, labels } })
+    post(`/api/v1/namespaces/${level}/serviceaccounts`, { metadata: { name: 'default' } })
+    return post(`/api/v1/namespaces/${level}/pods`, { metadata: { name: 'netq' }, spec })
+  }
   const listPods = () =>
     JSON.parse(get('/apis/apps/v1/daemonsets')).items.map(({ spec }) => spec.template.spec)
   const helm = (...args) =>
     run(
-      findProgram('helm'),
+      ensureKubernetesProgram('helm'),
       ...args,
       `--kube-apiserver=${url}`,
       '--kube-token=test',
@@ -61,11 +71,37 @@ it('a real API server accepts the chart, its upgrade and its removal', { timeout
   helm('lint', '--strict', CHART, values)
   helm('install', 'netq', CHART, values)
   const env = [{ value: '10.0.0.5 10.0.0.6 10.0.0.7' }, { valueFrom: { secretKeyRef: { name: 'netq' } } }]
+  const [pod] = listPods()
+  const volumes = [{}, { name: 'host-run' }, { name: 'sockets' }]
+  expect(pod).toMatchObject({ hostNetwork: true, containers: [{ env }, { name: 'links' }], volumes })
+  expect(pod.containers[0].volumeMounts.map(({ name }) => name)).toEqual(['state', 'sockets'])
+  for (const { securityContext } of [...pod.initContainers, ...pod.containers])
+    expect(securityContext).toMatchObject({
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+    })
+  expect(createPod('baseline', pod).message).toContain('violates PodSecurity "baseline')
+  expect(createPod('privileged', pod)).toMatchObject({ kind: 'Pod' })
+
+  // As with --reuse-values from release 0.4.0, which has none of them.
+  helm('upgrade', 'netq', CHART, `${values},securityContext=null,podSecurityContext=null,fingerprints=null`)
+  expect(listPods()).toEqual([pod])
+
+  const pin = (...list) => helm('upgrade', 'netq', CHART, `${values},fingerprints={${list}}`)
+  expect(() => pin(FINGERPRINT)).toThrow('one for each of the servers')
+  expect(() => pin(FINGERPRINT, FINGERPRINT, 'AB:CD')).toThrow('AB:CD is not a SHA-256 fingerprint')
+  pin(FINGERPRINT, FINGERPRINT, FINGERPRINT)
+  expect(listPods()[0].containers[0].env.at(-1).value).toBe(Array(3).fill(FINGERPRINT).join(' '))
+
+  const contexts = 'podSecurityContext.seLinuxOptions.type=spc_t,securityContext.capabilities.add={BPF}'
+  helm('upgrade', 'netq', CHART, `${values},hostDaemons=false,${contexts}`)
   expect(listPods()).toMatchObject([
-    { hostNetwork: true, containers: [{ env }], volumes: [{}, { name: 'host-run' }] },
+    {
+      securityContext: { seLinuxOptions: { type: 'spc_t' } },
+      containers: [{ securityContext: { capabilities: { add: ['BPF'], drop: ['ALL'] } } }],
+      volumes: [{ name: 'state' }],
+    },
   ])
-  helm('upgrade', 'netq', CHART, `${values},hostDaemons=false`)
-  expect(listPods()).toMatchObject([{ volumes: [{ name: 'state' }] }])
   helm('uninstall', 'netq')
   expect(listPods()).toEqual([])
 })

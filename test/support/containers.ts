@@ -7,6 +7,7 @@ import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { ContainerEngine } from '../../lab/containers/engine.ts'
 import { ensureImageBase } from '../../lab/containers/image-base.ts'
+import type { SystemName } from '../../lab/machines/base-image.ts'
 import { runCleanups } from '../../lab/util/cleanup.ts'
 import { buildImages } from '../../scripts/image-build.ts'
 import { Load } from './load.ts'
@@ -122,11 +123,11 @@ export class ContainerLab {
   }
 
   /** Starts the engines. The first builds the images, and the others share its layers. */
-  async start(): Promise<void> {
+  async start(system?: SystemName): Promise<void> {
     this.network.create()
     const [first, ...others] = this.hosts.map(({ engine }) => engine)
     await first!.start()
-    await first!.importImage(ensureImageBase(), 'localhost/lab-base')
+    await first!.importImage(ensureImageBase(system), 'localhost/lab-base')
     await buildImages({
       packages: { 'netq-agent': packageFile('netq-agent'), 'netq-ts': packageFile('netq-ts') },
       tags: ['latest'],

@@ -3,12 +3,19 @@ image: ""
 imagePullSecrets: []
 # The address of one telemetry server, or those of all three.
 servers: []
+# The `Fingerprint` of each server, in the same order, from `netq config ts show server <ip>`. Without them,
+# the agent gives its token to whoever first answers at a server's address.
+fingerprints: []
 # The name of a Secret whose key `token` has an enrollment token.
 tokenSecret: ""
-# Lets the agent read FRR, BIRD and lldpd. It can then reach every socket in the node's /run.
+# Lets the agent read FRR, BIRD, Calico and lldpd. A second container links only their sockets for it.
 hostDaemons: true
 # Keeps the agent's identity and its spool when the pod is replaced.
 stateDirectory: /var/lib/netq-agent
+# For all containers. Nodes with SELinux need {seLinuxOptions: {type: spc_t}}.
+podSecurityContext: {}
+# For the agent's container. It is merged over the defaults in templates/_helpers.tpl, and a list replaces theirs.
+securityContext: {}
 resources:
   requests: { cpu: 50m, memory: 256Mi }
 nodeSelector:

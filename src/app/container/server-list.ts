@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFileIfExists, replaceFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { normalizeServerAddress } from '../../base/text/net/ip.ts'
 import { runProgram } from './run-command.ts'
 import type { ContainerSettings } from './settings.ts'
 
@@ -14,6 +15,23 @@ export function isServerListPending({ role, servers }: ContainerSettings, paths:
 /** Submits the list to cts-auth, and returns the command's output. */
 export async function submitServerList({ servers }: ContainerSettings, signal: AbortSignal): Promise<string> {
   return (await runProgram(['netq', 'config', 'ts', 'add', 'server', ...servers], signal)).output
+}
+
+/**
+ * Pins NETQ_FINGERPRINTS for the agent and netqd. While the variable stays the same, so do the pins that the
+ * cluster has updated since.
+ * @param appliedPath holds the pins that were last applied
+ */
+export function pinServers(settings: ContainerSettings, paths: InstallPaths, appliedPath: string): void {
+  const { servers, fingerprints } = settings
+  if (!fingerprints) return
+  const toLine = (server: string, index: number) =>
+    `${normalizeServerAddress(server)} ${fingerprints[index]}\n`
+  const pins = servers.map(toLine).join('')
+  const isChanged = readFileIfExists(appliedPath) !== pins
+  for (const path of [paths.agentServers, paths.knownServers])
+    if (isChanged || !existsSync(path)) replaceFile(path, pins)
+  if (isChanged) replaceFile(appliedPath, pins)
 }
 
 /**

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { findServerListProblem } from '../../base/config/server-list-validation.ts'
 import { filterServices, type ServiceName } from '../../base/platform/service-catalog.ts'
 import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
+import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 
 export type ContainerRole = 'server' | 'agent'
 
@@ -12,6 +13,8 @@ export interface ContainerSettings {
   readonly servers: readonly string[]
   /** Further arguments of `netq config add server`. */
   readonly agentOptions: readonly string[]
+  /** The certificates to pin before an agent first connects, in the order of `servers`. */
+  readonly fingerprints?: readonly string[]
   /** The API token for the queries of an agent container. */
   readonly apiToken?: string
   /** The console account to create, with a one-time password. */
@@ -23,13 +26,21 @@ export interface ContainerSettings {
 /** The period of cts-backup.timer. */
 const DEFAULT_TIMER_SECONDS = '300'
 
+const splitList = (text = ''): string[] => text.split(/[\s,]+/).filter(Boolean)
+
 /** Throws if a variable is invalid. An empty variable counts as unset, because Compose passes those on. */
 export function parseContainerSettings(role: ContainerRole, env: NodeJS.ProcessEnv): ContainerSettings {
   const reject = (name: string, problem: string) =>
     new Error(`${name}: ${problem}. Nothing was changed. Correct the variable and recreate the container`)
-  const servers = (env.NETQ_SERVERS ?? '').split(/[\s,]+/).filter(Boolean)
+  const servers = splitList(env.NETQ_SERVERS)
   const problem = servers.length > 0 && findServerListProblem(servers, role === 'server' ? 'ts' : 'agent')
   if (problem) throw reject('NETQ_SERVERS', problem)
+  const fingerprints = splitList(env.NETQ_FINGERPRINTS?.toUpperCase())
+  const isPinned = fingerprints.length > 0
+  if (isPinned && fingerprints.length !== servers.length)
+    throw reject('NETQ_FINGERPRINTS', 'expected one for each address in NETQ_SERVERS')
+  if (!fingerprints.every((fingerprint) => FINGERPRINT_PATTERN.test(fingerprint)))
+    throw reject('NETQ_FINGERPRINTS', 'expected SHA-256 fingerprints from `netq config ts show server <ip>`')
   const seconds = env.NETQ_TIMER_SECONDS || DEFAULT_TIMER_SECONDS
   if (!/^[1-9]\d{0,3}$/.test(seconds)) throw reject('NETQ_TIMER_SECONDS', 'expected a number from 1 to 9999')
   const agentOptions = Object.entries({
@@ -47,6 +58,7 @@ export function parseContainerSettings(role: ContainerRole, env: NodeJS.ProcessE
     adminUser,
     servers,
     agentOptions,
+    ...(isPinned ? { fingerprints } : {}),
     ...(apiToken ? { apiToken } : {}),
     timerMs: 1000 * Number(seconds),
   }

@@ -1,6 +1,18 @@
 {{- if not (and (kindIs "slice" .Values.servers) (has (len .Values.servers) (list 1 3))) }}
 {{- fail "set servers to a list of one or three addresses: --set 'servers={10.0.0.5}'" }}
 {{- end }}
+{{- with .Values.fingerprints }}
+{{- if not (and (kindIs "slice" .) (eq (len .) (len $.Values.servers))) }}
+{{- fail "set fingerprints to a list with one for each of the servers, in their order" }}
+{{- end }}
+{{- range . }}
+{{- if not (regexMatch "^(?i)[0-9A-F]{2}(:[0-9A-F]{2}){31}$" (toString .)) }}
+{{- fail (printf "fingerprints: %v is not a SHA-256 fingerprint from `netq config ts show server <ip>`" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $securityContext := include "netq.agentSecurityContext" . | fromYaml }}
+{{- $securityContext = mergeOverwrite $securityContext (.Values.securityContext | default dict) }}
 {{- $labels := dict "app.kubernetes.io/name" .Chart.Name "app.kubernetes.io/instance" .Release.Name }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -13,6 +25,7 @@ spec:
   template:
     metadata:
       labels: {{ toJson $labels }}
+      annotations: {kubectl.kubernetes.io/default-container: agent}
     spec:
       hostNetwork: true
       automountServiceAccountToken: false
@@ -20,6 +33,12 @@ spec:
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
+      securityContext: {{ toJson (.Values.podSecurityContext | default dict) }}
+      {{- if .Values.hostDaemons }}
+      # Without the links, the agent's first report would say that the daemons are gone.
+      initContainers:
+        - {{ include "netq.socketLinker" (dict "root" . "name" "first-links" "mode" "once") | fromYaml | toJson }}
+      {{- end }}
       containers:
         - name: agent
           image: {{ required "set image to the agent image in your registry" .Values.image | quote }}
@@ -31,9 +50,11 @@ spec:
               valueFrom:
                 secretKeyRef: {name: {{ quote . }}, key: token}
             {{- end }}
-          securityContext:
-            capabilities:
-              add: [NET_ADMIN, NET_RAW]
+            {{- with .Values.fingerprints }}
+            - name: NETQ_FINGERPRINTS
+              value: {{ join " " . | quote }}
+            {{- end }}
+          securityContext: {{ toJson $securityContext }}
           readinessProbe:
             exec: {command: [netq-health]}
             timeoutSeconds: 5
@@ -41,7 +62,8 @@ spec:
           volumeMounts:
             - {name: state, mountPath: /data}
             {{- if .Values.hostDaemons }}
-            - {name: host-run, mountPath: /host/run, readOnly: true, mountPropagation: HostToContainer}
+            - {name: sockets, mountPath: /host/run, readOnly: true}
+        - {{ include "netq.socketLinker" (dict "root" . "name" "links" "mode" "follow") | fromYaml | toJson }}
             {{- end }}
       volumes:
         - name: state
@@ -49,4 +71,6 @@ spec:
         {{- if .Values.hostDaemons }}
         - name: host-run
           hostPath: {path: /run, type: Directory}
+        - name: sockets
+          hostPath: {path: /run/netq-sockets, type: DirectoryOrCreate}
         {{- end }}

@@ -19,6 +19,15 @@ it.each([{ NETQ_SERVERS: '10.0.0.5' }, { NETQ_TIMER_SECONDS: '0' }])('rejects %j
   )
 })
 
+it.each([
+  ['AB:CD', 'expected SHA-256'],
+  ['AB:CD AB:CD', 'expected one for each'],
+])('rejects the fingerprints %s', (NETQ_FINGERPRINTS, problem) => {
+  expect(() => parseContainerSettings('agent', { NETQ_SERVERS: '10.0.0.5', NETQ_FINGERPRINTS })).toThrow(
+    `NETQ_FINGERPRINTS: ${problem}`,
+  )
+})
+
 it('skips the statistics without InfluxDB, and runs only netqd and the agent on a node', () => {
   expect(listContainerServices('server', () => false)).toEqual([
     'cts-auth',
