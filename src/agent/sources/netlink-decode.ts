@@ -55,7 +55,7 @@ export function* decodeNetlinkMessages(bytes: Buffer, names: KernelNameResolver)
 /** NFT_MSG_DELRULE. Lower types concern tables, chains and rules; higher ones sets and other objects. */
 const LAST_NFT_RULE_TYPE = 8
 
-/** Every message starts with the name of its table, after the headers of netlink, netfilter and the attribute. */
+/** A message starts with its table's name, after the headers of netlink, netfilter and the attribute. */
 const NFT_TABLE_OFFSET = 24
 const KUBE_PROXY_TABLE = 'kube-proxy\0'
 

@@ -19,7 +19,7 @@ interface ServiceTerms {
 }
 
 /** Bounds what a node remembers of the destinations that were looked up. */
-const MAX_DESTINATIONS = 1024
+const MAX_KNOWN_DESTINATIONS = 1024
 const NUMBER_BY_PROTOCOL = new Map<unknown, number>(Object.entries({ tcp: 6, udp: 17, sctp: 132 }))
 
 /** What selects a service. What is undefined is not known. */
@@ -70,7 +70,7 @@ export class KubeServices {
     if (!rows) {
       const parsed = parsePrefix(destination)
       rows = parsed ? this.findRows('address', formatIp(parsed)) : []
-      if (this.byAddress.size >= MAX_DESTINATIONS) this.byAddress.clear()
+      if (this.byAddress.size >= MAX_KNOWN_DESTINATIONS) this.byAddress.clear()
       this.byAddress.set(destination, rows)
     }
     return rows

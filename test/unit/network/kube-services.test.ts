@@ -16,6 +16,7 @@ import {
   type KubeProxyMode,
   readKubeProxyRules,
 } from '../../support/kube-proxy.ts'
+import { readLimit } from '../../support/limits.ts'
 
 const NODE = { 4: '10.0.1.11', 6: 'fd00:1::11' }
 /** A stranger, a client within the source ranges, a pod, an endpoint, and the node. */
@@ -176,4 +177,40 @@ describe.each(KUBE_PROXY_MODES)('the services of kube-proxy in the mode %s', (mo
       { ip: NODE[4], targets: expect.arrayContaining(['10.244.1.13', '10.244.2.13']) },
     ])
   })
+})
+
+describe('a full cache changes no result:', () => {
+  const { ruleset, services } = collectKubeProxy('iptables', readKubeProxyRules('iptables'))
+  const web = services.find(({ address, port }) => address === toWeb.destination && port === 80)!
+  const toAddress = (n: number) => `10.97.${n >> 8}.${n & 255}`
+
+  it('that of the destinations and their rules', () => {
+    const length = Math.max(readLimit('MAX_COMPILED_SERVICES'), readLimit('MAX_KNOWN_DESTINATIONS')) + 1
+    const rows = Array.from({ length }, (_, n) => ({
+      ...{ ...web, name: `default/svc-${n}`, address: toAddress(n) },
+      endpoints: [`10.244.2.15:${n + 1}`],
+    }))
+    const compiled = compileFolded({ ruleset, services: rows })
+    const order = [...rows.keys(), 0]
+    const reached = order.map((n) => follow(compiled, { ...toWeb, destination: toAddress(n) })[0]!.to)
+    expect(reached).toEqual(order.map((n) => `10.244.2.15 ${n + 1}`))
+  })
+
+  it('that of the bounds', () => {
+    for (const n of [...Array(readLimit('MAX_SHARED_TERMS') + 1).keys(), 0]) {
+      const { addressBounds } = compileFolded({ ruleset, services: [{ ...web, address: toAddress(n) }] })
+      expect(addressBounds).toEqual(
+        expect.arrayContaining([0x0a610000n + BigInt(n), 0x0a610001n + BigInt(n)]),
+      )
+    }
+  })
+})
+
+it('a service with more endpoints than a trace follows is undecided', () => {
+  const { ruleset, services } = collectKubeProxy('nftables', readKubeProxyRules('nftables'))
+  const length = readLimit('MAX_BRANCHES') + 1
+  const endpoints = Array.from({ length }, (_, n) => `10.244.${n >> 7}.${n & 127}:8080`)
+  const compiled = compileFolded({ ruleset, services: services.map((row) => ({ ...row, endpoints })) })
+  const outcomes = follow(compiled, toWeb)
+  expect(outcomes.some(({ doubt }) => doubt)).toBe(true)
 })

@@ -93,6 +93,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/mss-clamps.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/side-effects.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
+  'src/network/filtering/kube-lookup.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/filtering/nft-parser.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/forwarding/route-registry.ts': { why: 'names of routing protocols', literals: ['*'] },
   'src/cluster/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },

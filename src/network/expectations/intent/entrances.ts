@@ -13,7 +13,7 @@ export interface RuleEntrance extends NatEntrance {
 
 type NodeEntrance = Omit<RuleEntrance, 'destination'>
 
-/** The nodes of a cluster have the same services, so the first that has a way to an endpoint stands for all. */
+/** The nodes of a cluster have the same services, so the first with a way to an endpoint stands for all. */
 function listClusterEntrances(network: ForwardingView, nodes: NodeAddresses): NodeEntrance[] {
   const found = new Map<string, NodeEntrance>()
   for (const hostname of nodes.hostnames) {

@@ -7,7 +7,7 @@ import { foldIptablesSave } from './iptables.ts'
 import { foldNftablesTable } from './nftables.ts'
 
 /**
- * Defines `list_ruleset`, which is `nft list ruleset` without kube-proxy's tables, and names those in `$kube`.
+ * Defines `list_ruleset`, which is `nft list ruleset` without kube-proxy's tables, which are in `$kube`.
  * `nft list tables` reads every rule, which takes 185 MB for 5,000 services, and `list flowtables` does not.
  */
 export const DEFINE_LIST_RULESET = `tables=$(nft list flowtables 2>/dev/null | while read -r word family name _; do
