@@ -53,7 +53,7 @@ export const kubernetesServicesTest: CheckTest = {
       const { checked, findings } = evaluatePaths(hostname)
       const isDropping = findings.some(({ verdict }) => verdict === 'failed')
       const behind = lags.has(hostname) ? [toLagFinding(hostname, lags.get(hostname)!, isDropping)] : []
-      const limited = hostname === hostnames[0] ? listUnwatchedFindings(planner.unwatched) : []
+      const limited = hostname === hostnames[0] ? listLimitFindings(planner.flows, planner.unwatched) : []
       return { checked: checked + behind.length, findings: [...findings, ...behind, ...limited, ...late] }
     }
   },
@@ -135,10 +135,16 @@ function toLagFinding(hostname: string, all: readonly ServiceLag[], isDropping: 
 }
 
 /** A cluster that announces its whole service range has these for good, so they raise no alert. */
-function listUnwatchedFindings(flows: readonly ServiceFlow[]): TestFinding[] {
-  if (flows.length === 0) return []
-  const names = formatShortList(listDistinct(flows.map(({ service }) => service.name)))
-  const count = pluralize(flows.length, 'routed service address', 'routed service addresses')
-  const reason = `the limit on service paths leaves out ${count}: ${names}`
-  return [{ verdict: 'unknown', isAdvisory: true, about: { rule: 'services' }, reason }]
+function listLimitFindings(flows: readonly ServiceFlow[], unwatched: readonly ServiceFlow[]): TestFinding[] {
+  const describe = (some: readonly ServiceFlow[], rule: string, effect: string): TestFinding[] => {
+    const names = formatShortList(listDistinct(some.map(({ service }) => service.name)))
+    const count = pluralize(some.length, 'routed service address', 'routed service addresses')
+    const reason = `the limit on service paths ${effect} ${count}: ${names}`
+    return some.length > 0 ? [{ verdict: 'unknown', isAdvisory: true, about: { rule }, reason }] : []
+  }
+  const narrowed = flows.filter(({ gateway }) => gateway !== undefined)
+  return [
+    ...describe(narrowed, 'service paths', 'allows only one source for'),
+    ...describe(unwatched, 'services', 'leaves out'),
+  ]
 }

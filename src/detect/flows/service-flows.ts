@@ -3,7 +3,6 @@
 import { formatNames } from '../../base/text/format/names.ts'
 import { traceSteps } from '../../network/evaluate/trace-steps.ts'
 import { Baseline, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
-import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
 import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import { selectSourcePort } from '../../network/expectations/intent/rule-packets.ts'
@@ -96,10 +95,9 @@ function blameNode(snapshot: NetworkState, { rule }: RulePlan, problem: RuleProb
 export function observeServices(snapshot: NetworkState, observations: Observations): Loss[] {
   const planner = createServicePlanner(snapshot)
   if (!planner) return []
-  const plans = planner.flows.map((flow) => {
-    const known = [...(flow.expected?.sources ?? [])].map(getSourceHost)
-    return planner.plan(flow, listDistinct([...known, ...planner.listCandidates(flow)]))
-  })
+  const plans = planner.flows.map((flow) =>
+    planner.plan(flow, listDistinct([...planner.listSources(flow), ...planner.listCandidates(flow)])),
+  )
   for (const [i, { sources, pairs, problems, skipped }] of followPackets(snapshot, plans).entries()) {
     const { key, route, expected } = planner.flows[i]!
     const lost = new Set(problems.flatMap((one) => (isAtPod(one) ? [] : one.listSources())).map(getName))

@@ -2,11 +2,15 @@ import { hash } from 'node:crypto'
 import { formatIp, parsePrefix } from '../../base/text/net/ip.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { parseShape } from '../../tables/l3/kube-proxy/service-rules.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 
 /** A part of a node's `kube-service` table. */
 export interface ServicePage {
   toRows(): readonly StoredRow[]
   findRows(field: string, value: string): readonly StoredRow[]
+  /** Set if it is the only page, and has later changes on top of others. */
+  readonly base?: readonly ServicePage[]
+  readonly patch?: ReadonlyMap<string, StoredRow | undefined>
 }
 
 /** What the rules of all services together select on. */
@@ -43,11 +47,13 @@ export class KubeServices {
   }
 
   listRows(): Row[] {
-    return this.pages.flatMap((page) => page.toRows().map(({ row }) => row))
+    return listPageRows(this.pages)
   }
 
   /** False if the rows have not arrived, since every cluster has a service. */
   hasMode(mode: string): boolean {
+    const [first] = this.pages
+    if (first?.base && (countByMode(first.base).get(mode) ?? 0) > first.patch!.size) return true
     const isInPage = (page: ServicePage) => page.findRows('mode', mode).length > 0
     if (!this.modes.has(mode)) this.modes.set(mode, this.pages.some(isInPage))
     return this.modes.get(mode)!
@@ -88,12 +94,14 @@ export class KubeServices {
 
   /** Endpoints are left out: a rule selects one only as the source of a packet that it sends to itself. */
   listTerms(): ServiceTerms {
-    const rows = this.listRows()
-    const shapes = [...new Set(rows.map(({ shape }) => String(shape)))].map(parseShape)
-    const selected = shapes.flatMap(({ pods = '', sources = '' }) => [pods, ...sources.split(',')])
-    const words = [...new Set([...rows.map(({ address }) => String(address)), ...selected])].sort()
-    const ports = [...new Set(rows.map(({ port }) => Number(port)))]
-    return { words, key: hash('sha256', words.join(), 'base64'), ports }
+    const [first] = this.pages
+    if (!first?.base) return findPageTerms(this.pages)
+    // The terms of a row that has since been deleted only divide the addresses further.
+    const kept = findPageTerms(first.base)
+    const added = toTerms([...first.patch!.values()].flatMap((stored) => stored?.row ?? []))
+    const isKept = (word: string) => includesSorted(kept.words, word)
+    if (added.words.every(isKept) && added.ports.every((port) => kept.ports.includes(port))) return kept
+    return combineTerms([...kept.words, ...added.words], [...kept.ports, ...added.ports])
   }
 
   private listNodePorts(): readonly Row[] {
@@ -105,3 +113,38 @@ export class KubeServices {
     return this.pages.flatMap((page) => page.findRows(field, value).map(({ row }) => row))
   }
 }
+
+function includesSorted(words: readonly string[], word: string): boolean {
+  let from = 0
+  for (let to = words.length; from < to; ) {
+    const middle = (from + to) >> 1
+    if (words[middle]! < word) from = middle + 1
+    else to = middle
+  }
+  return words[from] === word
+}
+
+function combineTerms(allWords: readonly string[], ports: readonly number[]): ServiceTerms {
+  const words = [...new Set(allWords)].sort()
+  return { words, key: hash('sha256', words.join(), 'base64'), ports: [...new Set(ports)] }
+}
+
+function toTerms(rows: readonly Row[]): ServiceTerms {
+  const shapes = [...new Set(rows.map(({ shape }) => String(shape)))].map(parseShape)
+  const selected = shapes.flatMap(({ pods = '', sources = '' }) => [pods, ...sources.split(',')])
+  const ports = rows.map(({ port }) => Number(port))
+  return combineTerms([...rows.map(({ address }) => String(address)), ...selected], ports)
+}
+
+const listPageRows = (pages: readonly ServicePage[]): Row[] =>
+  pages.flatMap((page) => page.toRows().map(({ row }) => row))
+
+/** A rollout patches the rows of every node, and a pass over 5,000 of them takes 5 ms. */
+const findPageTerms = memoizeByIdentity((pages: readonly ServicePage[]) => toTerms(listPageRows(pages)))
+
+const countByMode = memoizeByIdentity(
+  (pages: readonly ServicePage[]) =>
+    new Map(
+      [...Map.groupBy(listPageRows(pages), ({ mode }) => mode)].map(([mode, rows]) => [mode, rows.length]),
+    ),
+)

@@ -14,8 +14,10 @@ import type { RulePlan } from '../intent/rule-plan.ts'
 import { findClusters, type KubeService } from './clusters.ts'
 import { type ServiceRoute, ServiceRoutes } from './service-routes.ts'
 
-/** An address is followed through the rules of each node that announces it, after each change of those. */
-const MAX_SERVICE_PATHS = 5000
+/** A path is an address and a node that announces it. Each takes 0.5 ms after a change of any such node. */
+const MAX_SERVICE_PATHS = 2500
+/** Beyond this number, an address is followed from only one gateway, and so to the nodes behind that. */
+const MAX_COMPLETE_PATHS = 1200
 /** The sources besides the gateways of the nodes. */
 const MAX_FURTHER_ROUTERS = 6
 const MAX_SOURCE_HOSTS = 2
@@ -26,6 +28,8 @@ export interface ServiceFlow {
   readonly service: KubeService
   readonly route: ServiceRoute | undefined
   readonly expected: Expectation | undefined
+  /** Set if it is followed only from this router. */
+  readonly gateway?: string
 }
 
 class ServicePlanner {
@@ -47,10 +51,12 @@ class ServicePlanner {
     const hosts = new Set(findEndpoints(snapshot).hosts.map(({ hostname }) => hostname))
     this.hosts = hosts.difference(nodes)
     this.routes = new ServiceRoutes(snapshot, this.network, this.addresses)
-    let remainingPaths = MAX_SERVICE_PATHS
-    for (const flow of this.listFlows(snapshot, services)) {
-      remainingPaths -= flow.route?.announcers.length ?? 1
-      this[flow.expected || remainingPaths >= 0 ? 'flows' : 'unwatched'].push(flow)
+    let paths = 0
+    for (const whole of this.listFlows(snapshot, services)) {
+      const fits = paths + countPaths(whole) <= MAX_COMPLETE_PATHS
+      const flow = fits ? whole : narrowToGateway(whole, this.flows.length)
+      paths += countPaths(flow)
+      this[flow.expected || paths <= MAX_SERVICE_PATHS ? 'flows' : 'unwatched'].push(flow)
     }
   }
 
@@ -59,8 +65,9 @@ class ServicePlanner {
   }
 
   /** Lists the nodes from which a flow may be learned. */
-  listCandidates({ route }: ServiceFlow): string[] {
+  listCandidates({ route, gateway }: ServiceFlow): string[] {
     if (!route) return []
+    if (gateway !== undefined) return [gateway]
     const others = route.routers.filter((name) => !route.gateways.includes(name))
     const hosts = this.hosts.difference(new Set(route.routers)).values().take(MAX_SOURCE_HOSTS)
     return [...route.gateways, ...others.slice(0, MAX_FURTHER_ROUTERS), ...hosts]
@@ -99,9 +106,9 @@ class ServicePlanner {
     return { rule, sources, destinations, entrances: [], gaps: [], learned: key }
   }
 
-  private listSources(flow: ServiceFlow): string[] {
-    const { expected, service } = flow
-    if (!expected) return this.listCandidates(flow)
+  listSources(flow: ServiceFlow): string[] {
+    const { expected, service, gateway } = flow
+    if (!expected || gateway !== undefined) return this.listCandidates(flow)
     // A host may since have joined the cluster.
     return [...expected.sources].map(getSourceHost).filter((name) => !service.nodes.has(name))
   }
@@ -132,9 +139,27 @@ class ServicePlanner {
         })
       }),
     )
-    ranked.sort((a, b) => compareStrings(a.rank, b.rank) || compareStrings(a.flow.key.text, b.flow.key.text))
+    ranked.sort(
+      (a, b) =>
+        compareStrings(a.rank, b.rank) ||
+        countPaths(a.flow) - countPaths(b.flow) ||
+        compareStrings(a.flow.key.text, b.flow.key.text),
+    )
     return [...Map.groupBy(ranked, ({ flow }) => flow.key).values()].map(([first]) => first!.flow)
   }
+}
+
+function countPaths({ route, gateway }: ServiceFlow): number {
+  if (!route) return 1
+  return gateway === undefined ? route.announcers.length : route.shares[route.gateways.indexOf(gateway)]!
+}
+
+/** @param turn selects among the gateways, so that the flows together still cover all nodes */
+function narrowToGateway(flow: ServiceFlow, turn: number): ServiceFlow {
+  const { route, expected } = flow
+  const gateways = route?.gateways.filter((name) => expected?.sources.has(name) !== false) ?? []
+  if (gateways.length === 0 || route!.gateways.length === 1) return flow
+  return { ...flow, gateway: gateways[turn % gateways.length]! }
 }
 
 /** A node that has lost all its rules stays in its cluster while it is known to announce an address. */

@@ -12,6 +12,8 @@ export interface ServiceRoute {
   readonly announcers: readonly string[]
   /** The routers that hand the packets to them. */
   readonly gateways: readonly string[]
+  /** The number of announcers behind each of these. */
+  readonly shares: readonly number[]
   /** All routers that have the route. */
   readonly routers: readonly string[]
   /** True if the route is for this address alone. */
@@ -56,7 +58,8 @@ export class ServiceRoutes {
     )
     const gateways = routers.filter((_, i) => next[i]!.length > 0)
     if (gateways.length === 0) return undefined
-    return { announcers: [...new Set(next.flat())], gateways, routers, isExact: prefix.isHost }
+    const shares = next.flatMap(({ length }) => (length > 0 ? length : []))
+    return { announcers: [...new Set(next.flat())], gateways, shares, routers, isExact: prefix.isHost }
   }
 
   private listNextNodes(router: string, vrf: string, prefix: RoutePrefix): readonly string[] {

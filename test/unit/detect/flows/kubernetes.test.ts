@@ -421,6 +421,12 @@ describe.each(KUBE_PROXY_MODES)('the real rules of the mode %s', (mode) => {
     expect(countExpected(network)).toBe(4)
   })
 
+  it('follow a service that is added later', async () => {
+    const without = create('192.0.2.12').drop('kube-service', ({ row }) => row.name === 'default/web:http')
+    const pipeline = await (await watch(without)).report(create('192.0.2.10', '192.0.2.12')).run(130)
+    expect([countExpected(pipeline.network), listPages(pipeline)]).toEqual([3, []])
+  })
+
   it('page for a withdrawal', async () => {
     const pipeline = await (await watch(create('192.0.2.12'))).report(create()).run(60)
     expect(listPages(pipeline)).toEqual([
@@ -433,22 +439,41 @@ describe('limits', () => {
   const listServices = (count) =>
     listNumbers(count).map((_, i) => ({ name: `shop/s${i}`, ip: `192.0.2.${20 + i}`, announcers: [] }))
 
-  it('the check names the routed addresses that it does not follow', async () => {
-    const count = Math.floor(readLimit('MAX_SERVICE_PATHS') / NODES.length)
-    const network = createKubeNetwork()
-    announce(network, '10.100.0.0/16', NODES)
+  /** Adds cluster IPs that these nodes announce. */
+  function createRange(count: number, announcers: number[]) {
+    const network = withService({ announcers })
+    announce(network, '10.100.0.0/16', announcers)
     const { row } = network.rows('kube-service')[1]!
     for (const node of NODES)
-      for (let i = 0; i < count; i++)
+      for (const i of listNumbers(count))
         network.put('kube-service', `node${node}`, {
           ...row,
           name: `z/s${i}`,
           address: `10.100.${i >> 8}.${i & 255}`,
         })
-    const planner = createServicePlanner(await loadReachability({ store: network.reader() }, NOW))!
-    expect([planner.flows.length, planner.flows[0]!.key.ip]).toEqual([count, VIP])
+    return network
+  }
+  const plan = async (network) =>
+    createServicePlanner(await loadReachability({ store: network.reader() }, NOW))!
+
+  it('the check names the routed addresses that it does not follow', async () => {
+    const count = readLimit('MAX_SERVICE_PATHS') / 2
+    const network = createRange(count, [2, 3])
+    const { flows } = await plan(network)
+    expect([flows.length, flows[0]!.key.ip]).toEqual([count, VIP])
     for (const question of ['check-reachability', 'flows'])
-      expect(JSON.stringify(await ask(network, question))).toContain('leaves out 1 routed service address')
+      expect(JSON.stringify(await ask(network, question, [], { count: question === 'flows' }))).toContain(
+        'leaves out 1 routed service address',
+      )
+  })
+
+  it('further addresses are followed from one gateway each, in turn', async () => {
+    const count = readLimit('MAX_COMPLETE_PATHS') / NODES.length
+    const network = createRange(count + 1, NODES)
+    const planner = await plan(network)
+    const sources = planner.flows.slice(count - 1).map((flow) => planner.listSources(flow))
+    expect(sources).toEqual([expect.arrayContaining(['leaf01', 'leaf02']), ['leaf01'], ['leaf02']])
+    expect(JSON.stringify(await ask(network, 'check-reachability'))).toContain('only one source for 2 routed')
   })
 
   it('a flow is learned from its gateways, and from a few other routers and hosts', async () => {
