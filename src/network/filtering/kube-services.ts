@@ -98,7 +98,7 @@ export class KubeServices {
     if (!first?.base) return findPageTerms(this.pages)
     // The terms of a row that has since been deleted only divide the addresses further.
     const kept = findPageTerms(first.base)
-    const added = toTerms([...first.patch!.values()].flatMap((stored) => stored?.row ?? []))
+    const added = toTerms([...first.patch!.values()].flatMap((stored) => (stored ? [stored.row] : [])))
     const isKept = (word: string) => includesSorted(kept.words, word)
     if (added.words.every(isKept) && added.ports.every((port) => kept.ports.includes(port))) return kept
     return combineTerms([...kept.words, ...added.words], [...kept.ports, ...added.ports])

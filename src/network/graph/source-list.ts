@@ -90,6 +90,8 @@ export class SourceList {
    * @param key equal for equal bounds
    */
   classify(bounds: readonly bigint[], key: string): readonly SourceSet[] {
+    // Each masqueraded flow has a new list of one address, and 5,000 services have 10,000 bounds.
+    if (this.items.length === 1) return [SourceSet.from([0])]
     if (!this.classes.has(key)) {
       const ranges = this.split(bounds.map((bound) => this.byAddress.findPosition(bound)))
       this.classes.set(
