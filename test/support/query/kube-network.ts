@@ -6,7 +6,7 @@ export const VIP = '192.0.2.10'
 export const NODES = [1, 2, 3]
 
 /** A fake service. Its rules stand in for kube-proxy's, and a pod's third byte is the number of its node. */
-export interface FakeService {
+interface FakeService {
   name?: string
   ip?: string
   pods?: string[]
