@@ -1,3 +1,4 @@
+import { isKubeServiceName } from '../../../src/base/text/net/kube-service-name.ts'
 import { parseTypedMac } from '../../../src/base/text/net/typed-address.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import {
@@ -48,7 +49,7 @@ const MAX_OPEN_FINDINGS = 5
 export function TracePage() {
   const { search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
-  const named = ADDRESS.test(to) ? { ip: to } : { target: to }
+  const named = ADDRESS.test(to) && !isKubeServiceName(to) ? { ip: to } : { target: to }
   // Without a VLAN, 12 hex digits are a container's hostname.
   const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
   const packet = Object.fromEntries(PACKET_FIELDS.map((name) => [name, search.get(name) ?? '']))
