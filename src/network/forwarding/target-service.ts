@@ -4,7 +4,7 @@ import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { type UntraceableReason, untraceableReasons } from './path-outcomes.ts'
 
-export interface ServiceTarget {
+interface ServiceTarget {
   readonly ip: string
   readonly protocol: string
   readonly port: number
