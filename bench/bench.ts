@@ -17,6 +17,7 @@ import { history } from './history.ts'
 import { idle } from './idle.ts'
 import { impact } from './impact.ts'
 import { ingest } from './ingest.ts'
+import { kubernetes } from './kubernetes/kubernetes.ts'
 import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
@@ -74,6 +75,7 @@ const benches: Record<string, Bench> = {
   alerts,
   takeover,
   shapes,
+  kubernetes,
   impact,
   stanford,
   thresholds,
