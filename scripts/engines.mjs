@@ -51,9 +51,7 @@ export async function ensureEngine(root, name) {
     })
     if (!why) return
     process.stderr.write(output)
-    throw new SetupError(
-      `micromamba ${why}. No test was run. These tests need micromamba on the PATH; the other tiers do not.`,
-    )
+    throw new SetupError(`micromamba ${why}. No test was run. These tests need micromamba on the PATH.`)
   })
   mkdirSync(programs)
   for (const program of PROGRAMS) symlinkSync(join('../bin', program), join(programs, program))

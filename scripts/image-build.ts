@@ -6,8 +6,10 @@ import { join } from 'node:path'
 const SOURCE_DIR = join(import.meta.dirname, '../packaging/container/image')
 
 export interface ImageBuild {
-  /** Paths of the two package files. */
-  readonly packages: Readonly<Record<'netq-agent' | 'netq-ts', string>>
+  /** Paths of the package files. Only the server image needs netq-ts. */
+  readonly packages: { readonly 'netq-agent': string; readonly 'netq-ts'?: string }
+  /** By default, both images. */
+  readonly targets?: readonly ('server' | 'agent')[]
   readonly tags: readonly string[]
   /** Undefined keeps the default of the Containerfile. */
   readonly baseImage: string | undefined
@@ -19,6 +21,7 @@ export interface ImageBuild {
 /** Builds netq-server and netq-agent, which share the layer with Node and the agent. */
 export async function buildImages({
   packages,
+  targets = ['server', 'agent'],
   tags,
   baseImage,
   extraPackages,
@@ -31,7 +34,7 @@ export async function buildImages({
   try {
     cpSync(SOURCE_DIR, context, { recursive: true })
     for (const [name, file] of Object.entries(packages)) copyFileSync(file, join(context, `${name}.deb`))
-    for (const target of ['server', 'agent']) {
+    for (const target of targets) {
       const names = tags.map((tag) => `--tag=netq-${target}:${tag}`)
       await runBuild([
         `--file=${join(context, 'Containerfile')}`,

@@ -102,7 +102,13 @@ const targets = {
   },
   'test:slow': testTarget(SLOW_TIER),
   'test:changed': { needs: [], run: testChanged },
-  'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
+  'test:all': {
+    needs: [],
+    run(args) {
+      process.env.NETQ_TEST_ALL = '1'
+      return testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)).run(args)
+    },
+  },
   ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),
   ...Object.fromEntries(Object.keys(ENGINE_PACKAGES).map((name) => [`test:${name}`, engineTarget(name)])),
   lab: { needs: ['system', 'machines', 'bundles', 'packages'], run: runs('dist/machines.js') },

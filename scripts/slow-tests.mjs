@@ -118,6 +118,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'lab/designs/': ['system/lab/designs', 'system/lab/random'],
   'lab/fabric/': ['system/lab/fabric', 'system/lab/outages'],
   'lab/faults/': ['system/lab/faults/'],
+  'lab/kubernetes/': ['system/lab/kubernetes'],
   'lab/random/': ['system/lab/random'],
   'lab/verify/': ['system/lab/faults/'],
   'packaging/container/': ['system/install/container-host'],

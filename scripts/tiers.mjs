@@ -19,8 +19,15 @@ export const TIERS = {
   machines: ['system', 'machines', 'bundles', 'packages'],
 }
 
-/** The tests that need the manual's site, which is too slow to build for every test of their tiers. */
-const SITE_TESTS = ['test/system/console/manual.test.ts', 'test/cluster/server/anonymous-access.test.ts']
+/**
+ * What single files need, and is too slow to set up for every test of their tiers.
+ * @type {Readonly<Record<string, readonly Need[]>>}
+ */
+const NEEDS_BY_FILE = {
+  'test/system/console/manual.test.ts': ['site'],
+  'test/cluster/server/anonymous-access.test.ts': ['site'],
+  'test/system/lab/kubernetes.test.ts': ['machines', 'docker', 'packages'],
+}
 
 /** The paths that `npm test` runs. */
 export const DEFAULT_PATHS = ['test/unit/', 'test/integration/', 'test/cluster/server/failover.test.ts']
@@ -39,7 +46,8 @@ export function planTests(args, defaults) {
   const hasContainers = selected.some((arg) => /(^|\/)test\/machines(\/?$|\/containers)/.test(arg))
   const needs = [...new Set(tiers.flatMap((tier) => TIERS[tier] ?? []))]
   const prefixes = selected.filter(findTier).map((arg) => arg.slice(arg.lastIndexOf('test/')))
-  if (SITE_TESTS.some((file) => prefixes.some((prefix) => file.startsWith(prefix)))) needs.push('site')
+  for (const [file, own] of Object.entries(NEEDS_BY_FILE))
+    if (prefixes.some((prefix) => file.startsWith(prefix))) needs.push(...own)
   return {
     args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
     needs: hasContainers ? [...needs, 'docker', 'fabric'] : needs,

@@ -236,7 +236,7 @@ export class AlertRunner {
 }
 
 /** Leaves out the alerts about the servers: a run kills one, and their disk is this machine's. */
-function parseShownAlerts(json: string): ShownAlerts {
+export function parseShownAlerts(json: string): ShownAlerts {
   const { alerts = [], evaluation = null } = JSON.parse(json || '{}') as Partial<ShownAlerts>
   const isAboutNetwork = ({ name }: { readonly name: string }) => name.toLowerCase() !== 'cluster'
   return { alerts: alerts.filter(({ conditions }) => conditions.some(isAboutNetwork)), evaluation }

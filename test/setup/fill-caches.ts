@@ -1,7 +1,12 @@
-/** `node fill-caches.ts image|releases` builds what the machines tier would otherwise build in a test. */
+/** `node fill-caches.ts image|releases` builds what the slow tiers would otherwise build in a test. */
 import { buildCommit } from '../../lab/cluster/commit-build.ts'
-import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { ensureImageBase } from '../../lab/containers/image-base.ts'
+import { ensureKubernetesProgram } from '../../lab/kubernetes/programs.ts'
+import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { RELEASES } from '../support/release.ts'
 
 if (process.argv[2] === 'releases') for (const { commit } of RELEASES) buildCommit(commit)
-else if (findMachineBlocker() === undefined) ensureBaseImage()
+else if (findMachineBlocker() === undefined) {
+  ensureImageBase()
+  ensureKubernetesProgram('kube-proxy')
+}

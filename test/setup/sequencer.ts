@@ -34,6 +34,7 @@ export const SLOWEST = [
   'attack/attack',
   'faults/controls',
   'lab/bench',
+  'lab/kubernetes',
   'lab/alerts',
   'server/interrupted-replacement',
   'notifier/thresholds',

@@ -4,6 +4,9 @@ import { onTestFinished, test } from 'vitest'
 /** `NETQ_TEST_THOROUGH=1 npm test` runs long loops in full. The figures in docs/ come from such runs. */
 export const thorough = process.env.NETQ_TEST_THOROUGH === '1'
 
+/** Set by `npm run test:all`. */
+export const runsAllTiers = process.env.NETQ_TEST_ALL === '1'
+
 /** `npm test` without paths shortens the long loops. CI, `test:changed` and a run of named files do not. */
 const quick = process.env.NETQ_TEST_QUICK === '1' && !thorough
 const QUICK_FRACTION = 0.1

@@ -36,6 +36,7 @@ test('installs Docker only for the container tests', () => {
   const needsDocker = (path: string) => planTests([path], DEFAULT_PATHS).needs.includes('docker')
   const paths = ['test/machines/', 'test/machines/containers.test.ts', 'test/machines/packages.test.ts']
   expect(paths.map(needsDocker)).toEqual([true, true, false])
+  expect(['test/system/', 'test/system/lab/fabric.test.ts'].map(needsDocker)).toEqual([true, false])
 })
 
 test('every file that is to start early exists', () => {
