@@ -34,9 +34,10 @@ export function createHeadline(
   const isPort = faults.some((view) =>
     [view.interface, view.diagnosis?.shutPort?.interface, view.diagnosis?.peerInterface].includes(second),
   )
-  const places = [
-    ...new Set(faults.flatMap((view) => getDiagnosis(view).places?.map(({ name }) => name) ?? [])),
-  ]
+  const named = faults
+    .map(getDiagnosis)
+    .flatMap(({ places, titleNode }) => places?.map(({ name }) => name) ?? titleNode ?? [])
+  const places = [...new Set(named)]
   return {
     fault: shortenAtClause(title, MAX_FAULT_CHARS),
     ...(places.length === 1 && { place: places[0]! }),

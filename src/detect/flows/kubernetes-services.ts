@@ -75,11 +75,11 @@ function createPathEvaluator(
     }
   }
   const evaluateHost = tally.createEvaluator(new Set(hostnames))
-  const toPart = (part: FindingPart): FindingPart => {
+  const toPart = (part: FindingPart, titleNode: string): FindingPart => {
     const { title, gap, flows: [name] = [] } = part.diagnosis
     const fault = (gap && name && withdrawals.get(name)) || (title ?? part.finding!.reason)
     const named = name && { title: fault.startsWith(name) ? fault : `${name}: ${fault}` }
-    return { ...part, diagnosis: { ...part.diagnosis, ...named, holdMs: ROLLOUT_LAG_MS } }
+    return { ...part, diagnosis: { ...part.diagnosis, ...named, titleNode, holdMs: ROLLOUT_LAG_MS } }
   }
   return (hostname) => {
     const { checked, findings } = evaluateHost(hostname)
@@ -87,7 +87,7 @@ function createPathEvaluator(
       checked,
       findings: findings.map(({ listParts, ...finding }) => ({
         ...finding,
-        listParts: () => listParts!().map(toPart),
+        listParts: () => listParts!().map((part) => toPart(part, hostname)),
       })),
     }
   }

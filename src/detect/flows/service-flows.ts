@@ -12,9 +12,11 @@ import { createServicePlanner } from '../../network/expectations/kubernetes/serv
 import { listServiceAddressKeys } from '../../network/expectations/kubernetes/workload-prefixes.ts'
 import type { PathStop, TraceHop, TracePath } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
-import { getFact, identifyStop } from '../../network/forwarding/stop-traits.ts'
+import { getFact, identifyStop, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { isGap, listDistinct } from '../reachability/stop-diagnosis.ts'
 import { isOutOfSight } from './learned-flows.ts'
 
@@ -53,6 +55,15 @@ function blameNode(snapshot: NetworkState, { rule }: RulePlan, problem: RuleProb
   const { ip } = destination
   const { announcers, gateways, nodes, agreedEndpoints } = destination.service!
   if (stop?.verdict !== 'dropped') return problem
+  const blame = (fault: PathStop): RuleProblem => ({
+    ...problem,
+    culprit: getFact(fault, 'hostname'),
+    stop: fault,
+    reason: fault.reason.sentence,
+  })
+  const dropper = getFact(stop, 'hostname')
+  if (isFilterDrop(stop) && lacksLocalEndpoint(snapshot, dropper, rule.name, ip))
+    return blame(toDrop('service-not-local', { hostname: dropper, ip }))
   const isUnrouted = isGap(stop, snapshot)
   const announcer = formatNames(announcers, 2) || 'any node'
   if (isUnrouted && gateways.length === 0)
@@ -84,8 +95,17 @@ function blameNode(snapshot: NetworkState, { rule }: RulePlan, problem: RuleProb
   })
     .map((path) => path && findFault(path))
     .find(Boolean)
-  if (!fault) return problem
-  return { ...problem, culprit: getFact(fault, 'hostname'), stop: fault, reason: fault.reason.sentence }
+  return fault ? blame(fault) : problem
+}
+
+/** kube-proxy then drops the packets by a rule whose text explains little. */
+function lacksLocalEndpoint(snapshot: NetworkState, hostname: string, name: string, ip: string): boolean {
+  return findPaths(snapshot)
+    .network.findRows(kubeServiceTable, hostname, 'name', name)
+    .some(
+      (row) =>
+        row.address === ip && row.trafficPolicy === 'local' && toListItems(row.localEndpoints).length === 0,
+    )
 }
 
 /**

@@ -147,6 +147,10 @@ export const dropReasons = defineCatalog({
     { hostname: safeNameSchema, ip: safeNameSchema },
     (f) => `${f.hostname} receives the packets for ${f.ip}, and no rule sends them to an endpoint`,
   ),
+  'service-not-local': defineMessage(
+    { hostname: safeNameSchema, ip: safeNameSchema },
+    (f) => `${f.hostname} receives the packets for ${f.ip}, and has no local endpoint`,
+  ),
   'service-outdated': defineMessage(
     { hostname: safeNameSchema, ip: safeNameSchema },
     (f) =>

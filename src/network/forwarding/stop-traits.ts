@@ -78,6 +78,7 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   'wrong-receiver': {},
   untranslated: {},
   'service-unserved': {},
+  'service-not-local': {},
   'service-outdated': {},
   'service-unrouted': { lacksRoute: true },
   'port-state': {},

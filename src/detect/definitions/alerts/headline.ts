@@ -15,7 +15,7 @@ export interface AlertLoss {
 export interface AlertHeadline {
   /** What failed, and where: `leaf01 swp1 is shut down`. */
   readonly fault: string
-  /** The cable or node, if measurements have located a loss there. */
+  /** The cable or node, if measurements have located a loss there, or it drops a Kubernetes service. */
   readonly place?: string
   readonly kind?: FaultKind
   /** Set if the fault is a sentence whose subject is a node, and not one of its ports. */

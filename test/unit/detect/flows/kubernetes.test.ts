@@ -3,6 +3,7 @@ import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { findClusters } from '../../../../src/network/expectations/kubernetes/clusters.ts'
 import { createServicePlanner } from '../../../../src/network/expectations/kubernetes/service-plans.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
+import { composeAlertTitle } from '../../../../src/notifier/page/title.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
 import { listFlowItems } from '../../../../src/query/metrics/flow-metrics.ts'
 import { formatRowKey } from '../../../../src/tables/core/table.ts'
@@ -24,6 +25,7 @@ import {
 
 const WEB = 'default/web:http'
 const LOCAL = { isLocal: true, pods: ['10.244.1.5'] }
+const LOSS = { victims: [WEB], victimCount: 1, service: 'some connections' }
 const withService = (service, rest: FakeCluster = {}) => createKubeNetwork({ services: [service], ...rest })
 const countExpected = (network) => Baseline.of(network.baseline).list('kube').length
 
@@ -131,7 +133,7 @@ describe('pages once, and names the node', () => {
       'a node without a local endpoint announces it',
       LOCAL,
       () => withService({ ...LOCAL, announcers: [1, 2] }),
-      `${WEB} (tcp/80) is dropped on node2 by rule`,
+      `${WEB}: node2 receives the packets for ${VIP}, and has no local endpoint`,
     ],
     [
       'it is withdrawn',
@@ -149,6 +151,8 @@ describe('pages once, and names the node', () => {
     const pipeline = await watch(withService(service))
     await pipeline.report(createFault()).run(200)
     expect(listPages(pipeline)).toEqual([expect.stringContaining(`CRITICAL ${title}`)])
+    const [{ headline }] = pipeline.tracker.getState().alerts.values()
+    expect(composeAlertTitle({ ...headline, loss: LOSS }, '').title).toContain(/node\d/.exec(title)![0])
     expect([...pipeline.recorder.getState().outages.values()]).toMatchObject([{ flows: [{ names: [WEB] }] }])
     await pipeline.report(withService(service)).run(45)
     expect(pipeline.alerts).toMatchObject([{ state: 'resolved' }])
