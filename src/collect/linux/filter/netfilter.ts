@@ -1,3 +1,4 @@
+import { compareStrings } from '../../../base/text/format/natural-sort.ts'
 import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 import { condenseKubeRules, DEFINE_LIST_RULESET } from './kube-proxy/output.ts'
 import { markOmittedExtensions, PRINT_EXTENSION_NOTES } from './omitted-extensions.ts'
@@ -89,7 +90,15 @@ const OWN_TABLE = /^netq(_[\d.]+)?$/
 /** Parses the output of `nftablesSource` or `legacyIptablesSource`. */
 export function parseNetfilterChains(output = ''): NetfilterChain[] {
   const chains = /^# ip6?tables\S*-save/.test(output) ? parseIptablesSave(output) : parseRuleset(output)
-  return chains.filter(({ table }) => !OWN_TABLE.test(table))
+  return chains.filter(({ table }) => !OWN_TABLE.test(table)).map(sortHealthChecks)
+}
+
+/** kube-proxy shuffles these rules whenever any service changes. If all accept, their order has no effect. */
+function sortHealthChecks(chain: NetfilterChain): NetfilterChain {
+  const { table, name, rules } = chain
+  if (table !== 'filter' || name !== 'KUBE-NODEPORTS') return chain
+  if (!rules.every(({ text }) => / (accept|-j ACCEPT)$/.test(text))) return chain
+  return { ...chain, rules: rules.toSorted((a, b) => compareStrings(a.text, b.text)) }
 }
 
 function parseRuleset(output: string): NetfilterChain[] {

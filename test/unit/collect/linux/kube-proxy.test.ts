@@ -74,6 +74,15 @@ describe.each(KUBE_PROXY_MODES)('the rules of kube-proxy in the mode %s', (mode)
   })
 })
 
+it('sends nothing when kube-proxy shuffles its health checks, unless one of them drops', () => {
+  const swap = (text: string) => text.replace(/(.*health check node port.*\n)(.*\n)/, '$2$1')
+  const collect = (text: string) => collectKubeProxy('iptables', text)
+  const rules = readKubeProxyRules('iptables')
+  expect(collect(swap(rules))).toEqual(collect(rules))
+  const edited = rules.replace(/(?<=health check node port.*)ACCEPT/, 'DROP')
+  expect(collect(swap(edited))).not.toEqual(collect(edited))
+})
+
 it('keeps the rules behind one that someone inserted among the services', () => {
   const edited = readKubeProxyRules('iptables').replace(
     /^.*-A KUBE-SERVICES .*"default\/cluster:http cluster IP"/m,
