@@ -10,7 +10,7 @@ import {
 } from '../definitions/alerts/timing.ts'
 import { getDetectionTime, type Outage } from '../definitions/outages/outage.ts'
 import type { SuspectedChange } from './remote-symptoms.ts'
-import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
 /** Keeps the outages of a flapping network from using more than about 5% of a core. */
@@ -128,6 +128,8 @@ export class CauseSearch {
     const found = await this.finder?.findCause(failures.map(({ condition }) => condition))
     this.runningId = undefined
     if (!found) return
+    const isBehind = own.every(({ condition }) => getDiagnosis(condition).isBehind)
+    if (isBehind && !listHosts(own).has(found.hostname)) return
     const { isTentative, isProven, ...cause } = found
     // A dead node reports no change, so the one that was found is not its cause.
     const suspect = isDead ? null : toSuspect(found, attempt.suspect)

@@ -120,6 +120,7 @@ function toLagFinding(hostname: string, all: readonly ServiceLag[], isDropping: 
     diagnosis: {
       kind: 'other',
       object: 'kube-proxy',
+      isBehind: true,
       signatures: [`kube-proxy ${hostname}`],
       title: `kube-proxy on ${hostname} is behind the other nodes: it ${details[0]}`,
       holdMs: ROLLOUT_LAG_MS,

@@ -89,6 +89,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     ...(vni && { vnis: [vni] }),
     ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
     ...((code === 'next-hop-dead' || code === 'gateway-unknown') && { isGatewayGone: true }),
+    ...(code === 'service-outdated' && { isBehind: true }),
     ...(code === 'mac-elsewhere' && { isUnbridged: true }),
     ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }

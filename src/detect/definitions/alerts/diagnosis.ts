@@ -164,6 +164,8 @@ export interface Diagnosis {
   readonly isSizeDependent?: true
   /** For measured loss on a known path: the nodes and cables of which one loses it. A node has no ports. */
   readonly places?: readonly { readonly name: string; readonly ports: readonly PortName[] }[]
+  /** Set if the node has failed to follow the others, so that their changes are not the cause. */
+  readonly isBehind?: true
   /** The node that a page's title names if the fault itself has no room in it. */
   readonly titleNode?: string
   /** Set for partial loss if the counters of a cable may yet tell those places apart. */

@@ -35,6 +35,17 @@ test('explains a dead node by its effects, but only with a change on its own nod
   expect(search.getCause('alert', '1')).toEqual({ hostname: 'leaf01' })
 })
 
+test('does not blame a node that is behind on the changes of the others', async () => {
+  const [, stale] = fault('1', 'node3')
+  stale.condition = { ...stale.condition, diagnosis: { kind: 'drop', isBehind: true } }
+  const search = new CauseSearch({ findCause: async () => ({ hostname: 'node2' }) })
+  for (let second = 0; second < 60; second++) {
+    search.stepAlerts({ ...state, conditions: new Map([['stale', stale]]) }, 1000 * second)
+    await setImmediate()
+  }
+  expect(search.getCause('alert', '1')).toBeUndefined()
+})
+
 test.each([
   ['a lost carrier', { isTentative: true }, 'leaf03'],
   ['an edit', {}, 'server03'],
