@@ -6,7 +6,7 @@ import { getNodeAddress, getPodAddress, KUBE_NODES, type KubeNode } from './layo
 import { POD_PORT } from './node-programs.ts'
 import { SERVICE_PORT, type Service } from './services.ts'
 
-export interface Pod {
+interface Pod {
   readonly name: string
   readonly service: Service
   readonly node: KubeNode

@@ -50,11 +50,10 @@ kill -KILL $pid
 while [ -e /proc/$pid ]; do sleep 0.1; done
 `
 
-/** containerd's default set, and what the chart adds. */
-const CAPABILITIES = `chown dac_override fowner fsetid kill setgid setuid setpcap setfcap net_bind_service
-  sys_chroot mknod audit_write net_admin net_raw`.split(/\s+/)
+/** Those of the chart's container. */
+const CAPABILITIES = ['net_admin', 'net_raw', 'dac_override', 'chown', 'fowner', 'setuid', 'setgid', 'kill']
 
-/** Runs the image's entry point on the image's files, with the mounts and capabilities of the chart's pod. */
+/** Runs the image's entry point on the image's files, with the capabilities of the chart's pod. */
 const buildAgentScript = (image: string) => `#!/bin/sh -e
 mkdir -p /run/agent/changes /run/agent/work /run/agent/root /var/lib/netq-agent
 cd /run/agent
@@ -66,7 +65,7 @@ mount -t proc proc root/proc
 mount --bind -o ro root/proc/sys root/proc/sys
 mount --bind -o ro /sys root/sys
 for device in null zero urandom; do touch root/dev/$device; mount --bind /dev/$device root/dev/$device; done
-exec setpriv --bounding-set -all,+${CAPABILITIES.join(',+')} chroot root \\
+exec chroot root setpriv --no-new-privs --bounding-set -all,+${CAPABILITIES.join(',+')} \\
   env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \\
   NETQ_CONTAINER_ROLE=agent NETQ_SERVERS=${SERVER.address} netq-entrypoint
 `

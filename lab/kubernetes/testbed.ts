@@ -15,7 +15,7 @@ import { SERVICES, type Service } from './services.ts'
 
 const API_HOST = { name: 'api', address: '10.99.1.6' }
 
-export interface TestbedOptions {
+interface TestbedOptions {
   readonly mode: ProxyMode
   /** The directory with the files of the agent image. */
   readonly image: string

@@ -18,7 +18,7 @@ const QUIET_MS = 75_000
 /** How long a fault lasts after its page, unless an alert is pending. */
 const HOLD_MS = 20_000
 
-export interface TrialResult {
+interface TrialResult {
   /** Empty if netq agreed with the connections. */
   readonly problems: readonly string[]
   /** Every notification, and the alerts before the operation was undone. */
@@ -58,6 +58,12 @@ export class KubeTrial {
       await this.waitUntilNonePending()
       const [page] = this.listPages()
       if (this.isResolved(page!)) throw new Error('the alert resolved before the repair')
+      const { alerts } = JSON.parse(
+        (await this.testbed.server.netq('show', 'alerts', page!.alert!.id, 'json')).out,
+      )
+      // An alert about a missing route has a culprit only if its cause was found.
+      const [{ culprit }] = alerts
+      if (culprit !== null && culprit !== node) throw new Error(`the alert blames ${culprit}`)
       const forPeople = this.receivers.notifications.find(({ incident }) => incident === page!.alert?.id)
       // A cause is only probable, so it does not count.
       for (const title of [page!.text.split('; probable cause')[0], forPeople?.text])
