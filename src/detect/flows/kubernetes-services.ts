@@ -135,13 +135,13 @@ function toLagFinding(hostname: string, all: readonly ServiceLag[], isDropping: 
   }
 }
 
-/** A cluster that announces its whole service range has these for good, so they raise no alert. */
+/** These limits last in a healthy cluster, so they make the result unknown without a lost coverage alert. */
 function listLimitFindings(flows: readonly ServiceFlow[], unwatched: readonly ServiceFlow[]): TestFinding[] {
   const describe = (some: readonly ServiceFlow[], rule: string, effect: string): TestFinding[] => {
     const names = formatShortList(listDistinct(some.map(({ service }) => service.name)))
     const count = pluralize(some.length, 'routed service address', 'routed service addresses')
     const reason = `the limit on service paths ${effect} ${count}: ${names}`
-    return some.length > 0 ? [{ verdict: 'unknown', isAdvisory: true, about: { rule }, reason }] : []
+    return some.length > 0 ? [{ verdict: 'unknown', about: { rule }, reason }] : []
   }
   const narrowed = flows.filter(({ gateway }) => gateway !== undefined)
   return [

@@ -23,8 +23,8 @@ const RESOLVE_SCHEMA = {
   columns: defineColumns({ address: 'Address', hostname: 'Hostname', interface: 'Interface', vrf: 'VRF' }),
   fields: {
     ...Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
-    service: { ...stringSchema, description: 'Only for an address that no node has: its Kubernetes service' },
-    role: createEnumSchema('address', 'endpoint'),
+    service: { ...stringSchema, description: 'Only with an address of Kubernetes: its service' },
+    role: { ...createEnumSchema('address', 'endpoint'), description: 'Only with a service' },
   },
 }
 

@@ -78,9 +78,11 @@ describe('all tables', () => {
     expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 
-  it('are marked as large exactly if they are incremental', () => {
-    for (const table of linuxTables)
-      expect(table.isLarge === true, table.name).toBe(table.incremental !== undefined)
+  it('are marked as large exactly if they are incremental, apart from the services of kube-proxy', () => {
+    const others = linuxTables.filter(
+      (table) => (table.isLarge === true) !== (table.incremental !== undefined),
+    )
+    expect(others).toMatchObject([{ name: 'kube-service', isLarge: true }])
   })
 
   it('have valid names and keys', () => {

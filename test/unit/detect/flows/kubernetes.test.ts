@@ -471,6 +471,13 @@ describe('limits', () => {
       )
   })
 
+  it('the check is unknown while addresses are left out, and nothing pages', async () => {
+    const network = createRange(readLimit('MAX_SERVICE_PATHS') / 2, [2, 3])
+    const pipeline = await (await watch(network)).run(100)
+    expect(await ask(network, 'check-reachability')).toMatchObject({ verdict: 'unknown' })
+    expect(pipeline.alerts).toEqual([])
+  })
+
   it('further addresses are followed from one gateway each, in turn', async () => {
     const count = readLimit('MAX_COMPLETE_PATHS') / NODES.length
     const network = createRange(count + 1, NODES)
