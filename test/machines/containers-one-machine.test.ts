@@ -160,7 +160,7 @@ function defineTests(): void {
       onHost(`ipset create closed hash:ip && ipset add closed 10.0.0.30 &&
         iptables-nft -A OUTPUT -p tcp -m multiport --dports 7777,7778 -m set --match-set closed dst -j DROP`)
       expect(String(connect())).toContain('status 124')
-      await getServer().waitForOutput(trace, /dropped: filter-rule\(host01, .*--match-set closed/)
+      await getServer().waitForOutput(trace, /dropped: a packet filter on host01 .*--match-set closed/)
       const checkCoverage = 'netq check coverage; echo status $?'
       expect(await getServer().run(checkCoverage)).not.toContain('needs the package')
 
