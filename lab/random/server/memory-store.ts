@@ -100,8 +100,8 @@ export class MemoryStore implements StoreReader {
     this.append(host, 0, ['X\tdecommissioned'])
   }
 
-  recordAgents(): Promise<void> {
-    return recordAgentStatuses(this, this.history, this.now)
+  async recordAgents(): Promise<void> {
+    await recordAgentStatuses(this, this.history, this.now)
   }
 
   applyBaselineEdit({ basedOn, rows }: BaselineEdit): void {

@@ -1,6 +1,7 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { MAX_REPORTED_LABEL_BYTES } from '../../base/text/net/labels.ts'
 import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
+import { NOT_COLLECTED_YET } from '../../query/definitions/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import type { UnseenSubjects } from '../definitions/missing-tools.ts'
@@ -11,7 +12,6 @@ const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES
 const REASON_LENGTHS = [120, 60, 20, 10, 0]
 /** A larger jump of the wall clock changes the reported timestamps. */
 const CLOCK_STEP_THRESHOLD_MS = 1000
-const NOT_COLLECTED_YET = 'not collected yet since the agent started'
 
 /** Times are in performance.now() milliseconds. */
 interface TableHealth {

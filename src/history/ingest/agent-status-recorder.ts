@@ -3,6 +3,7 @@ import { computeHeartbeatTimeoutMs } from '../../base/protocol/heartbeat-timing.
 import { LOST_CHANGES_KEY } from '../../detect/definitions/events/system-events.ts'
 import type { PollStatus } from '../../poller/definitions/poll-status.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
+import { NOT_COLLECTED_YET } from '../../query/definitions/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { findUnrecordedLosses } from '../storage/lost-changes.ts'
 
@@ -20,6 +21,8 @@ export const CLUSTER_STATUS_PSEUDO_HOST = ''
 
 /** A change of status is recorded up to this late. */
 export const AGENT_POLL_INTERVAL_MS = 15_000
+/** An agent reads its tables within a moment of its start, and they must not seem unreadable for longer. */
+const STARTUP_POLL_INTERVAL_MS = 500
 
 /** Clock skew is rounded to this step, so that constant small drift does not create records. */
 const SKEW_STEP_MS = 1000
@@ -54,8 +57,11 @@ export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogE
   }
 }
 
-/** Records the status of every agent, and of the cluster, that has changed since the last call. */
-export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now: number): Promise<void> {
+/**
+ * Records the status of every agent, and of the cluster, that has changed since the last call.
+ * @returns the delay until the next call, in milliseconds
+ */
+export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now: number): Promise<number> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const records = new Map(agents.map((agent) => [agent.hostname, JSON.stringify(toStoredAgent(agent, now))]))
   const cluster: RecordedClusterStatus = { writableSince: health.writableSince }
@@ -67,12 +73,17 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
   const previous = db.agents.readAllAt(Number.MAX_SAFE_INTEGER)
   const changed = [...records].filter(([host, record]) => previous.get(host) !== record)
   const removed = [...previous.keys()].filter((host) => !records.has(host))
-  if (changed.length + removed.length === 0) return
-  db.sql.writeTransaction(() => {
-    for (const [host, record] of changed) db.agents.add(host, now, record)
-    for (const host of removed) db.agents.add(host, now, '')
-  })
+  if (changed.length + removed.length > 0)
+    db.sql.writeTransaction(() => {
+      for (const [host, record] of changed) db.agents.add(host, now, record)
+      for (const host of removed) db.agents.add(host, now, '')
+    })
+  return agents.some((agent) => isStarting(agent, now)) ? STARTUP_POLL_INTERVAL_MS : AGENT_POLL_INTERVAL_MS
 }
+
+const isStarting = ({ seen, info }: AgentRecord, now: number): boolean =>
+  now - seen < AGENT_POLL_INTERVAL_MS &&
+  Object.values(info.unreadable ?? {}).some(({ why }) => why === NOT_COLLECTED_YET)
 
 function toStoredAgent(
   { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored }: AgentRecord,

@@ -19,12 +19,7 @@ import { readSettledTime } from '../../store/read/store-clock.ts'
 import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { placeEntry, toLoggedEntry } from '../storage/entry-position.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
-import {
-  AGENT_POLL_INTERVAL_MS,
-  isStatusEntry,
-  recordAgentStatuses,
-  recordHostMembership,
-} from './agent-status-recorder.ts'
+import { isStatusEntry, recordAgentStatuses, recordHostMembership } from './agent-status-recorder.ts'
 import { readBaselineRows } from './baseline-reader.ts'
 import { HistoryClock } from './clock-step.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
@@ -52,7 +47,7 @@ export class ChangeLogConsumer {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
   private readonly db: HistoryDb
   private readonly log: Logger
-  private lastAgentPollMs = Number.NEGATIVE_INFINITY
+  private nextAgentPollMs = Number.NEGATIVE_INFINITY
   private lastCompactionScanMs = Number.NEGATIVE_INFINITY
   private compactionQueue: { readonly host: string; readonly until: number }[] = []
   private readonly reader = new LogReader()
@@ -97,18 +92,19 @@ export class ChangeLogConsumer {
     if (newEntries === 'gap') return rebaseline('the change log was trimmed before it could be read')
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
     const hasStepped = this.storeEntries(newEntries, { ...checkpoint, store, replid }, now, isLastPage)
-    if (hasStepped || newEntries.some(isStatusEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
+    if (hasStepped || newEntries.some(isStatusEntry)) this.nextAgentPollMs = Number.NEGATIVE_INFINITY
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
     if (metadata.readCorruptRanges().some((range) => range.until === OPEN_RANGE_END))
       return rebaseline('part of the history was corrupt')
-    if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
+    if (performance.now() > this.nextAgentPollMs) {
       // Keep the records in order even if the master's clock is set back.
       const { until } = metadata.readCheckpoint()!
-      await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, until)
-      this.lastAgentPollMs = performance.now()
+      const delayMs = await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, until)
+      this.nextAgentPollMs = performance.now() + delayMs
     }
-    return (await this.compactNext(handle)) ? 0 : IDLE_WAIT_MS
+    if (await this.compactNext(handle)) return 0
+    return Math.min(IDLE_WAIT_MS, Math.max(1, this.nextAgentPollMs - performance.now()))
   }
 
   /** Returns what follows the newest stored entry; 'gap' if that was trimmed, 'fork' if never logged. */

@@ -203,3 +203,6 @@ export interface StoreReader {
   /** Returns one state of the baseline; `known` itself if that is still current. */
   baseline(known?: BaselineRows): Promise<BaselineRows>
 }
+
+/** Why a table is unreadable until its first poll. */
+export const NOT_COLLECTED_YET = 'not collected yet since the agent started'

@@ -1,7 +1,19 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { recordAgentStatuses } from '../../../../src/history/ingest/agent-status-recorder.ts'
+import { NOT_COLLECTED_YET } from '../../../../src/query/definitions/store-reader.ts'
 import { agent, FakeReader, HOUR, NOW, polledDevice, SECOND } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+
+it.each([
+  ['soon while an agent has yet to read a table', NOT_COLLECTED_YET, NOW, 500],
+  ['at its usual pace if that agent is silent', NOT_COLLECTED_YET, NOW - HOUR, 15_000],
+  ['at its usual pace if a table has failed', 'timed out', NOW, 15_000],
+])('looks again %s', async (_, why, seen, delayMs) => {
+  const history = new HistoryFixture(NOW - HOUR)
+  onTestFinished(() => history.close())
+  const reader = new FakeReader([agent('leaf01', { seen }, { unreadable: { link: { since: seen, why } } })])
+  expect(await recordAgentStatuses(reader, history.file, NOW)).toBe(delayMs)
+})
 
 it('does not record the backlog of an agent, which is unknown at an earlier time', async () => {
   const history = new HistoryFixture(NOW - HOUR)
