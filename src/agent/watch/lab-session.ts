@@ -20,6 +20,7 @@ import { ALERT_KEY_PREFIX } from '../../detect/definitions/alerts/alert.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { createReaderConnection } from '../../store/client/local-connection.ts'
 import { StoreWatcher } from '../../store/client/store-watcher.ts'
+import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
 import { formatClusterField, parseStoredAlerts, scanObserved } from '../../store/read/alerts.ts'
 import { type LabPaths, resolveLabPaths } from '../definitions/lab-paths.ts'
 import { AlertReporter } from './alert-reporter.ts'
@@ -33,6 +34,7 @@ import { enterPrivateNetwork, type PrivateNetwork } from './server/private-netwo
 import {
   createServerCommandRunner,
   listAgentStatuses,
+  listCollectedHosts,
   type ServerCommandRunner,
 } from './server/server-commands.ts'
 import { ServerProcess } from './server/server-process.ts'
@@ -112,9 +114,10 @@ export class LabSession {
     })
     shutdownHooks.add('agents', () => watcher.stop())
     this.watcher = watcher
-    // `check all` does not pass before the first backup, and reports a failure of it.
-    const backup = this.run('config', 'ts', 'backup').catch((error) => log.warning(errorMessage(error)))
-    await Promise.race([Promise.all([watcher.start(), backup]), once(signal, 'abort')])
+    await Promise.race([
+      Promise.all([watcher.start(), this.createFirstBackup(signal)]),
+      once(signal, 'abort'),
+    ])
     signal.throwIfAborted()
     const silent = await this.waitForReports(watcher, signal)
     server.startAlerting()
@@ -168,12 +171,25 @@ export class LabSession {
     return server
   }
 
+  /** `check all` does not pass before it, and reports a failure. A history that is still empty is skipped. */
+  private async createFirstBackup(signal: AbortSignal): Promise<void> {
+    const backUp = () =>
+      this.run('config', 'ts', 'backup').then(
+        () => findNewestHistoryBackup(this.paths.historyBackups) !== undefined,
+        (error: unknown) => {
+          this.log.warning(errorMessage(error))
+          return true
+        },
+      )
+    await this.waitForServer('first backup', backUp, FIRST_REPORTS_TIMEOUT_MS, signal)
+  }
+
   /** Resolves to the nodes that have not reported in time. */
   private async waitForReports(watcher: LabWatcher, signal: AbortSignal): Promise<readonly string[]> {
     let silent = watcher.hostnames
     const haveReported = async () => {
-      const statuses = await listAgentStatuses(this.run)
-      silent = watcher.hostnames.filter((name) => statuses.get(name) !== 'Fresh')
+      const collected = await listCollectedHosts(this.run)
+      silent = watcher.hostnames.filter((name) => !collected.includes(name))
       return silent.length === 0
     }
     await this.waitForServer('first reports', haveReported, FIRST_REPORTS_TIMEOUT_MS, signal)

@@ -1,4 +1,5 @@
 import { runCommandLine } from '../../../cli/main.ts'
+import { NOT_COLLECTED_YET } from '../../../query/definitions/store-reader.ts'
 
 /** Runs a `netq` command on the throwaway server, and resolves to its output. Rejects if it fails. */
 export type ServerCommandRunner = (...words: string[]) => Promise<string>
@@ -19,10 +20,24 @@ export function createServerCommandRunner(root: string): ServerCommandRunner {
   }
 }
 
+interface ShownAgent {
+  readonly hostname: string
+  readonly status: string
+  readonly unreadable: readonly { readonly reason: string }[] | null
+}
+
+async function listAgents(run: ServerCommandRunner): Promise<ShownAgent[]> {
+  return (JSON.parse(await run('show', 'agents', 'json')) as { agents: ShownAgent[] }).agents
+}
+
 /** Resolves to the status of each host that the server knows, such as `Fresh`, by hostname. */
 export async function listAgentStatuses(run: ServerCommandRunner): Promise<Map<string, string>> {
-  const { agents } = JSON.parse(await run('show', 'agents', 'json')) as {
-    agents: { hostname: string; status: string }[]
-  }
-  return new Map(agents.map(({ hostname, status }) => [hostname, status]))
+  return new Map((await listAgents(run)).map(({ hostname, status }) => [hostname, status]))
+}
+
+/** Resolves to the hosts that are `Fresh`, and have tried to read all their tables. */
+export async function listCollectedHosts(run: ServerCommandRunner): Promise<string[]> {
+  const isCollected = ({ status, unreadable }: ShownAgent) =>
+    status === 'Fresh' && !unreadable?.some(({ reason }) => reason === NOT_COLLECTED_YET)
+  return (await listAgents(run)).filter(isCollected).map(({ hostname }) => hostname)
 }
