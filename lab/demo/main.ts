@@ -38,6 +38,7 @@ import { formatHints, type Hint } from './hints.ts'
 import { claimPidFile, findRunningDemo } from './pid-file.ts'
 import { Progress } from './progress.ts'
 import { formatRecordedHints, RecordedDemo } from './recorded/demo.ts'
+import { checkRecordedDemo } from './recorded/self-test.ts'
 import { runSmokeTest } from './smoke-test.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
@@ -51,7 +52,7 @@ const haFolder = chooseScratchDirectory(folder, 'ha')
 /** The path in the README. It is a symlink if `haFolder` had to be elsewhere. */
 const haLink = join(folder, 'ha')
 const REPLAY_MODES = ['--ha', '--recorded']
-const MODES = [...REPLAY_MODES, '--check', '--fabric']
+const MODES = [...REPLAY_MODES, '--fabric']
 /** How long `--start` waits for a server of `--ha` to catch up. It cannot while the other two are down. */
 const REJOIN_TIMEOUT_MS = 30_000
 
@@ -66,13 +67,14 @@ const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--ha | --recor
   --recorded  replay a recording of a leaf-spine network, with an outage, into one server
   --fabric    monitor a 13-node leaf-spine network instead of this host (needs root)
   --fresh     delete the data of an earlier demo first
-  --check     self-test: form a cluster, kill the master under load, back up, restore, count lost writes
+  --check     self-test: form a cluster, kill the master under load, back up, restore, count lost writes;
+              with --ha or --recorded: run that demo, check its answers, and exit
   --start     restart a killed server of the running demo, for example: --start ts01
 `
 
 async function main(words: readonly string[]): Promise<number> {
   if (words[0] === '--start') return restartServer(words.slice(1))
-  const unknown = words.find((word) => ![...MODES, '--fresh', '--help', '-h'].includes(word))
+  const unknown = words.find((word) => ![...MODES, '--check', '--fresh', '--help', '-h'].includes(word))
   if (unknown !== undefined || words.includes('--help') || words.includes('-h')) {
     process.stdout.write(unknown === undefined ? usage : `demo: ${unknown} is not an option.\n${usage}`)
     return unknown === undefined ? 0 : 2
@@ -132,7 +134,9 @@ async function main(words: readonly string[]): Promise<number> {
   try {
     fabric?.create()
     const run = recorded
-      ? runRecorded(recorded, progress, interrupted)
+      ? checking
+        ? checkRecorded(recorded, progress)
+        : runRecorded(recorded, progress, interrupted)
       : checking
         ? runSmokeTest(cluster, progress)
         : runInteractive(cluster, progress, interrupted, fabric)
@@ -216,18 +220,31 @@ function createRecordedDemo(isHa: boolean): RecordedDemo {
   return demo
 }
 
+/** Replays the recording. @returns the hints for the console */
+async function startRecorded(demo: RecordedDemo, progress: Progress): Promise<string> {
+  const { cluster } = demo
+  const { hasConsole, consoleHints } = await prepareConsole(cluster, cluster.addresses)
+  await demo.start(progress, hasConsole)
+  // After the replay, because this host's own alerts would be mistaken for those of the recording.
+  if (cluster.folder === haFolder) await startHostAgent(cluster, progress)
+  return consoleHints
+}
+
+async function checkRecorded(demo: RecordedDemo, progress: Progress): Promise<number> {
+  await startRecorded(demo, progress)
+  await checkRecordedDemo(demo.cluster, progress)
+  return 0
+}
+
 async function runRecorded(
   demo: RecordedDemo,
   progress: Progress,
   interrupted: Promise<void>,
 ): Promise<number> {
   const { cluster } = demo
-  const { hasConsole, consoleHints } = await prepareConsole(cluster, cluster.addresses)
-  await demo.start(progress, hasConsole)
+  const consoleHints = await startRecorded(demo, progress)
   const hints = [formatRecordedHints(netq)]
   if (cluster.folder === haFolder) {
-    // After the replay, because this host's own alerts would be mistaken for those of the recording.
-    await startHostAgent(cluster, progress)
     await printCommand(cluster, 'config ts show server')
     if (process.getuid?.() !== 0)
       hints.unshift(

@@ -12,7 +12,7 @@ export const demoCommand: CliCommand = {
   usage: 'demo',
   displayUsage: ['demo [--check|--fabric|--fresh|--ha|--recorded]', 'demo --start <server>'],
   summary:
-    'Run three telemetry servers and an agent on this machine; --recorded replays a network with an outage; --ha does both; --check tests failover and restore',
+    'Run three telemetry servers and an agent on this machine; --recorded replays a network with an outage; --ha does both; --check tests failover and restore, or with --ha or --recorded checks the answers of that demo',
   handledBy: 'here',
   async run() {
     throw new Error(
