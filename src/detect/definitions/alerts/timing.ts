@@ -1,4 +1,4 @@
-/** The times by which alerts are decided. The table in docs/guides/alerts.md has one row for each. */
+/** The times by which alerts are decided. docs/reference/alert-rules.md has one table row for each. */
 
 /** The engine and the checks run this often, so the changes of one interval cause one run. */
 export const STEP_MS = 500

@@ -20,8 +20,10 @@ test('a watermark counts once the checks have seen its rows, and a schedule stan
   expect(listLags('state')).toEqual([0, 5000, 17_000])
 })
 
-test('the guide has a row for each of at most 15 times', () => {
-  const section = readFileSync('docs/guides/alerts.md', 'utf8').split('\n## Times\n')[1].split('\n## ')[0]
+test('the manual has a row for each of at most 15 times', () => {
+  const section = readFileSync('docs/reference/alert-rules.md', 'utf8')
+    .split('\n## Times\n')[1]
+    .split('\n## ')[0]
   const units = { s: 1000, minutes: 60_000, days: 86_400_000 }
   const listed = [...section.matchAll(/^\| ([\d.]+) (\w+) \|/gm)].map(
     ([, count, unit]) => count * units[unit],
