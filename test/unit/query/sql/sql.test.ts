@@ -215,7 +215,7 @@ it('every table can be queried, with all field names unquoted', async () => {
 it('runs the example queries in docs/guides/sql.md', async () => {
   const page = readFileSync(join(import.meta.dirname, '../../../../docs/guides/sql.md'), 'utf8')
   const inputs = [...page.matchAll(/netq query "([^"]+)"/g)].map(([, sql = '']) => rows(sql))
-  const [failed, flaps, before] = await Promise.all(inputs)
+  const [, failed, flaps, before] = await Promise.all(inputs)
   expect(failed).toEqual([{ hostname: 'leaf02', peerName: 'swp52', link: 'down', reason: 'Interface down' }])
   expect(flaps).toMatchObject([{ interface: 'swp51', flaps: 10 }])
   // The session failed 3.5 s after the first link-down.
