@@ -13,7 +13,7 @@ import { buildStoreKeys } from '../../store/client/keys.ts'
 
 /*
  * All ACL users of Redis and Sentinel, as ACL SETUSER arguments with hashed passwords.
- * README.md lists which credentials cross the network.
+ * docs/reference/accounts.md lists which credentials cross the network.
  */
 
 const hashPassword = (password: string) => createHash('sha256').update(password).digest('hex')
