@@ -244,6 +244,8 @@ const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = [
   'table-is-host',
   'clocks-wrong',
   'clock-behind',
+  // A healthy node may have such a gap for good.
+  'unseen',
 ]
 
 export const isMeasurement = ({ table, hostname, before, after }: ParsedChange): boolean =>

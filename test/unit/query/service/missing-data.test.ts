@@ -111,6 +111,16 @@ it('a diff is incomplete if a table was unreadable at the earlier time', async (
   expect(await since('2h')).toMatchObject({ exit: 2, body: 'No differences in the available data.\n' })
 })
 
+it('a diff warns of what an agent never sees, and keeps its exit status', async () => {
+  const history = createFixture()
+  history.add(NOW - 4 * HOUR, 'leaf01', { bgp: session })
+  const info = { ...both[0]!.info, unseen: { ntp: ['host'] } }
+  history.file.agents.add('leaf01', NOW - 3 * HOUR, JSON.stringify({ skew: 0, initialized: 0, info }))
+  const result = await history.query({ question: 'diff', args: { 'text-time': '2h', 'text-endtime': '1h' } })
+  expect(result).toMatchObject({ exit: 0, body: 'No differences.\n' })
+  expect(JSON.stringify(result)).toContain('an agent in a container')
+})
+
 it('compares and counts only the BGP sessions whose other end is known', async () => {
   const end = (own: number, peer: number, peerName: string) =>
     stored(`leaf0${own}`, {
