@@ -8,7 +8,7 @@ import type { FilterPacket } from '../filtering/rule.ts'
 import { isVirtualService, listVirtualServices, type ServiceEnd } from '../filtering/virtual-services.ts'
 import type { NetworkTables } from './network-tables.ts'
 import { getTransport, type Packet, type RoutingPoint } from './packet.ts'
-import { getLastHop, isOwnPacket, type TraceHop, type TracePath } from './path.ts'
+import { getLastHop, isOwnPacket, type PathStop, type TraceHop, type TracePath } from './path.ts'
 import {
   addPathWarning,
   markUntraceable,
@@ -94,18 +94,64 @@ function listIpvsWarnings(network: NetworkTables, path: TracePath): PathWarning[
   })
 }
 
-/** A node that balances services in eBPF has no route for their addresses, or only the one back. */
-export function doubtRoutingDrop(network: NetworkTables, path: TracePath): TracePath {
+export const isRoutingDrop = ({ reason }: PathStop): boolean =>
+  reason.code === 'routing-loop' || ROUTING_DROPS.includes(reason.code)
+
+/** For a trace, any program that sees the packet before the route lookup puts a routing drop in doubt. */
+export const doubtRoutingDrop = (network: NetworkTables, path: TracePath): TracePath =>
+  doubtDrop(network, path, () => true)
+
+/**
+ * For a check, only a load balancer does, so that another program hides no outage. A node that balances
+ * services in eBPF has no route for their addresses, or only the one back. No interface has such an address.
+ */
+export const doubtBalancedDrop = (network: NetworkTables, path: TracePath): TracePath =>
+  doubtDrop(
+    network,
+    path,
+    (hostname) =>
+      network.settings.hasEbpfDataPlane(hostname) &&
+      network.findPortsByIp(path.packet?.destination ?? '').length === 0,
+  )
+
+function doubtDrop(
+  network: NetworkTables,
+  path: TracePath,
+  mayTake: (hostname: string) => boolean,
+): TracePath {
   const { hops, end } = path
-  if (end.verdict !== 'dropped') return path
-  const { code, sentence } = end.reason
+  if (end.verdict !== 'dropped' || !isRoutingDrop(end)) return path
+  const { code, sentence: drop } = end.reason
+  if (isSentToIpvs(network, path))
+    return markUntraceable(
+      path,
+      untraceableReasons.create('ipvs-unknown', { hostname: hops[0]!.hostname, drop }),
+    )
   const hostname = getFact(end, 'hostname')
   const loop = hops.slice(hops.findIndex((hop) => hop.hostname === hostname))
-  const last = hops.slice(-1).filter((hop) => hop.hostname === hostname && ROUTING_DROPS.includes(code))
+  const last = hops.slice(-1).filter((hop) => hop.hostname === hostname)
   const hasProgram = (hop: TraceHop) =>
-    hop.inRouterIf !== null && network.settings.hasIngressProgram(hop.hostname, hop.inRouterIf)
+    hop.inRouterIf !== null &&
+    network.settings.hasIngressProgram(hop.hostname, hop.inRouterIf) &&
+    mayTake(hop.hostname)
   const hop = (code === 'routing-loop' ? loop : last).find(hasProgram)
   if (!hop) return path
-  const facts = { hostname: hop.hostname, interface: hop.inRouterIf!, drop: sentence }
+  const facts = { hostname: hop.hostname, interface: hop.inRouterIf!, drop }
   return markUntraceable(path, untraceableReasons.create('program-unknown', facts))
+}
+
+/**
+ * IPVS runs in the input and output hooks, which follow the route lookup, so it bypasses no routing drop on
+ * its own node. But a request that its node sends to a service never gets to the routers beyond.
+ */
+function isSentToIpvs(network: NetworkTables, path: TracePath): boolean {
+  const { packet, hops } = path
+  if (!packet || packet.request || hops.length < 2 || !isOwnPacket(path)) return false
+  const { protocol, destinationPort: port } = getTransport(packet)
+  // A prefix that stands for many services may also cover other addresses.
+  const services = listVirtualServices(network.rowsIfKnown(rulesetTable, hops[0]!.hostname)).filter(
+    (service) => service.includes(` ${packet.destination} `),
+  )
+  const end = { protocol: toServiceProtocol(protocol), ip: packet.destination, port, mark: NO_MARK }
+  return protocol !== 'icmp' && isVirtualService(services, end)
 }

@@ -1,7 +1,7 @@
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
-import { EBPF_PROGRAM, packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { EBPF_DATA_PLANE_INTERFACES, EBPF_PROGRAM, packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -13,9 +13,15 @@ const NOT_REPORTED: Row = {}
 const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
 
 /** Without these, whole rules are unseen. A rule that lacks only a set or a match is undecided by itself. */
-const RULE_SUBJECTS: readonly string[] = ['nftables', 'iptables-legacy', 'ebtables-legacy', 'qdisc']
+const RULE_SUBJECTS: readonly string[] = [
+  'nftables',
+  'iptables-legacy',
+  'ebtables-legacy',
+  'qdisc',
+  'tc-filter',
+]
 
-/** Says which of a node's rules its agent has no program to list, if any. */
+/** Says which of a node's rules its agent cannot list, if any. */
 export const explainUnseenRules = (snapshot: NetworkState, hostname: string): string | undefined =>
   snapshot.listUnseenParts(hostname).find(({ subject }) => RULE_SUBJECTS.includes(subject))?.reason
 
@@ -102,6 +108,11 @@ export class NodeSettings {
     const attached = this.listProgramInterfaces(hostname)
     if (attached.length === 0 || name === 'lo') return false
     return [null, ...this.listStack(hostname, name)].some((one) => attached.includes(one))
+  }
+
+  /** True if the node runs Cilium, or Calico's eBPF data plane. */
+  hasEbpfDataPlane(hostname: string): boolean {
+    return EBPF_DATA_PLANE_INTERFACES.some((name) => this.snapshot.findLink(hostname, name))
   }
 
   /** Lists an interface, its parents, and the members of a bond among them. */

@@ -261,6 +261,10 @@ export const untraceableReasons = defineCatalog({
     { ...port, drop: safeTextSchema },
     (f) => `${f.drop}, unless an eBPF program on ${f.hostname} ${f.interface} takes the packet`,
   ),
+  'ipvs-unknown': defineMessage(
+    { ...node, drop: safeTextSchema },
+    (f) => `${f.drop}, unless IPVS on ${f.hostname} takes the packet first`,
+  ),
   'no-history': defineMessage({ why: safeTextSchema }, (f) => `no history for this time: ${f.why}`),
   'not-replayed': defineMessage({}, () => 'not examined: the limit on changes or time was reached'),
   'paths-unlisted': defineMessage({}, () => 'the paths are too many, or none crosses the selected hosts'),

@@ -129,6 +129,7 @@ const UNKNOWN_TRAITS: Readonly<Record<UntraceableReason['code'], UnknownTraits>>
   'rule-unknown': { isUndecided: true },
   'nat-unknown': { isUndecided: true },
   'program-unknown': { isUndecided: true },
+  'ipvs-unknown': { isUndecided: true },
   'filter-limit': { isUndecided: true },
   'ttl-unknown': {},
   'not-modeled': { isBlindSpot: true },

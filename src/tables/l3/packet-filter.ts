@@ -11,6 +11,8 @@ export type DropExtent = 'all' | 'some' | 'none'
 
 /** The `name` of a `tc` or `tcx` row for the eBPF programs of a hook. */
 export const EBPF_PROGRAM = 'eBPF program'
+/** Cilium, and Calico's eBPF data plane, make these interfaces. */
+export const EBPF_DATA_PLANE_INTERFACES: readonly string[] = ['cilium_host', 'bpfin.cali']
 
 const dropped: Column = {
   header: 'Dropped',

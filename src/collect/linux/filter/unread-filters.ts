@@ -2,7 +2,7 @@
 
 import { defineSysctlSource, type TcxSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
-import { EBPF_PROGRAM } from '../../../tables/l3/packet-filter.ts'
+import { EBPF_DATA_PLANE_INTERFACES, EBPF_PROGRAM } from '../../../tables/l3/packet-filter.ts'
 import type { TcFilterList } from './traffic-control.ts'
 
 /** The kernel does not announce an attachment. */
@@ -12,9 +12,6 @@ export const sonicSource = {
   ...defineSysctlSource('SONiC', [], { pollEvery: 20 }),
   files: ['/etc/sonic/sonic_version.yml'],
 }
-
-/** Cilium, and Calico's eBPF data plane, make these interfaces, and prefer tcx. */
-const TCX_USER_INTERFACES: readonly unknown[] = ['cilium_host', 'bpfin.cali']
 
 const toProgramRow = (kind: string, name: string | null, hook: string): Row => ({
   kind,
@@ -26,8 +23,9 @@ const toProgramRow = (kind: string, name: string | null, hook: string): Row => (
 
 /** @param interfaces the node's names, which show what probably runs if the agent may not query tcx */
 export function listTcxPrograms(output: string | undefined, interfaces: readonly unknown[]): Row[] {
+  // Both data planes prefer tcx.
   if (output === 'denied\n')
-    return interfaces.some((name) => TCX_USER_INTERFACES.includes(name))
+    return EBPF_DATA_PLANE_INTERFACES.some((name) => interfaces.includes(name))
       ? [toProgramRow('tcx', null, 'ingress')]
       : []
   return [...(output ?? '').matchAll(/^(\S+) (\S+)$/gm)].map(([, name, hook]) =>

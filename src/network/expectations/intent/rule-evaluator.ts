@@ -6,7 +6,7 @@ import { Deadline } from '../../evaluate/deadline.ts'
 import { isAtHost } from '../../evaluate/expectation.ts'
 import type { LagDetector } from '../../forwarding/lag-detector.ts'
 import { explainUnseenRules } from '../../forwarding/node-settings.ts'
-import { getTransport } from '../../forwarding/packet.ts'
+import { getTransport, type Transport } from '../../forwarding/packet.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
@@ -17,6 +17,7 @@ import { IdentityCache, memoizeByIdentity } from '../../memo/identity-cache.ts'
 import type { ReadSet } from '../../memo/memo.ts'
 import { recordReads } from '../../memo/memo.ts'
 import type { NetworkState } from '../../state/network-state.ts'
+import { doubtBalancedProblem } from './balanced-drops.ts'
 import { evaluateOutsideSources } from './outside-sources.ts'
 import { ReachEvaluator } from './reach-evaluator.ts'
 import { MAX_PORT_SAMPLES, PacketSampler, type RulePacket } from './rule-packets.ts'
@@ -57,6 +58,7 @@ export class RuleEvaluator {
   private readonly packets: PacketSampler
   private readonly hasFilters: boolean
   private readonly mayBypass: boolean
+  private readonly mayBalance: boolean
   private readonly deadline = new Deadline(MAX_DURATION_MS)
 
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
@@ -76,6 +78,9 @@ export class RuleEvaluator {
       .some(
         ({ ruleset, programInterfaces }) => programInterfaces.length > 0 || ruleset?.virtualServices.length,
       )
+    this.mayBalance =
+      this.context.graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.virtualServices.length) ||
+      snapshot.hostnames.some((hostname) => paths.network.settings.hasEbpfDataPlane(hostname))
   }
 
   /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
@@ -117,12 +122,21 @@ export class RuleEvaluator {
       this.searchEntrances(pairs, version, search)
     }
     if (rule.kind === 'reach' && !plan.learned) result.problems.push(...listVersionMismatches(plan))
+    // A learned flow alerts only if the routes have carried it, so they are what it relies on.
+    const problems = result.problems.map((problem) => {
+      const packet = packets.find(({ request }) => request.transport?.destinationPort === problem.port)
+      return (!plan.learned && packet && this.doubtDrop(problem, getTransport(packet.request))) || problem
+    })
     return {
       ...plan,
       ...result,
       gaps,
-      problems: evaluateOutsideSources(this.context.network, plan, result.problems),
+      problems: evaluateOutsideSources(this.context.network, plan, problems),
     }
+  }
+
+  private doubtDrop(problem: RuleProblem, transport: Transport): RuleProblem | undefined {
+    return this.mayBalance ? doubtBalancedProblem(this.context.network, problem, transport) : undefined
   }
 
   private searchDirect(pairs: RulePairs, packet: RulePacket, search: ViolationSearch): void {
@@ -138,9 +152,13 @@ export class RuleEvaluator {
         packet.request,
       )) {
         const found = pairs.doubtSource(end, members) ?? evaluateNever(end, destination)
-        if (!found) continue
-        const problem = pairs.toProblem(found, members, destination, packet)
         const transport = getTransport(packet.request)
+        if (!found) {
+          const dropped = { ...SUSPECTED, ...(end.stop && { stop: end.stop }) }
+          pairs.add(this.doubtDrop(pairs.toProblem(dropped, members, destination, packet), transport))
+          continue
+        }
+        const problem = pairs.toProblem(found, members, destination, packet)
         const bypassed = this.mayBypass ? search.findBypassOnly(problem, transport) : undefined
         const isCertain = found.verdict !== 'failed' || !this.hasFilters
         pairs.add(bypassed ?? (isCertain ? problem : search.confirmDelivery(problem, transport)))

@@ -56,7 +56,7 @@ export interface RuleProblem {
   readonly translatedTo?: string | undefined
   /** Set if the packets arrive, as far as the agents on both sides of a device without one see. */
   readonly isAcrossGap?: boolean
-  /** Set if rules drop the packets of a `never` rule, and only eBPF or IPVS may take them past. */
+  /** Set if rules or routes drop the packets, and only eBPF or IPVS may take them past. */
   readonly isBypassOnly?: true
   /** Set if the requests arrive, and their replies do not. */
   readonly isReply?: true

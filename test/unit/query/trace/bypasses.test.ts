@@ -16,6 +16,8 @@ const serve = (network: FakeNetwork, hostname = 'server02') =>
 const block = () => putChain(leafSpine(), 'leaf01', 'forward', [`ip daddr ${TARGET} drop`])
 const check = async (network: FakeNetwork, rule: string) =>
   ask(network, 'check-reachability', await parseRule(rule), { tests: '3' })
+const checkAll = async (network: FakeNetwork, rule: string) =>
+  ask(network, 'check-reachability', await parseRule(rule))
 
 /** Returns the verdict of the first path, with the code of what leaves it unverified or incomplete. */
 async function judge(network: FakeNetwork, port?: number): Promise<string> {
@@ -78,7 +80,63 @@ describe('an eBPF program', () => {
   })
 })
 
+describe('a routing drop behind an eBPF program', () => {
+  const SERVICE = '192.0.2.10'
+
+  /** leaf01 discards an address, or sends it back and forth with spine01, and has a program on its way. */
+  function build(drop: string, ip: string, port: string, dataPlane?: string): FakeNetwork {
+    const network = attach(leafSpine(), 'leaf01', `${port} ingress`)
+    const { row } = network
+      .rows('link')
+      .find((one) => one.hostname === 'leaf01' && one.row.interface === 'lo')!
+    if (dataPlane) network.put('link', 'leaf01', { ...row, interface: dataPlane, kind: 'veth' })
+    if (drop === 'blackhole') return network.route('leaf01', `${ip}/32`, [], { type: 'blackhole' })
+    const copyRoute = (hostname: string, prefix: string) => {
+      const route = network
+        .rows('route')
+        .find((one) => one.hostname === hostname && one.row.prefix === prefix)!
+      network.put('route', hostname, { ...route.row, prefix: `${ip}/32` })
+    }
+    copyRoute('leaf01', '10.1.2.0/24')
+    for (const spine of ['spine01', 'spine02']) copyRoute(spine, '10.1.1.0/24')
+    return network
+  }
+
+  it.each([
+    ['blackhole', SERVICE, 'swp1', 'cilium_host', 'passed'],
+    ['blackhole', SERVICE, 'swp1', 'bpfin.cali', 'passed'],
+    ['loop', SERVICE, 'swp1', 'cilium_host', 'passed'],
+    ['blackhole', SERVICE, 'swp1', undefined, 'failed'],
+    ['loop', SERVICE, 'swp1', undefined, 'failed'],
+    ['blackhole', SERVICE, 'swp51', 'cilium_host', 'failed'],
+    ['blackhole', TARGET, 'swp1', 'cilium_host', 'failed'],
+  ])(
+    'in a %s for %s, with the program on %s and %s: a rule has %s',
+    async (drop, ip, port, plane, verdict) => {
+      const network = build(drop, ip, port, plane)
+      for (const packet of ['', ', port: 443']) {
+        const reach = await checkAll(network, `from: server01, reach: ${ip}${packet}`)
+        const never = await checkAll(network, `from: server01, never: ${ip}${packet}`)
+        expect([reach.verdict, never.verdict]).toEqual([verdict, 'passed'])
+        for (const result of [reach, never])
+          expect(JSON.stringify(result).includes('unless an eBPF program')).toBe(verdict === 'passed')
+      }
+    },
+  )
+})
+
 describe('IPVS', () => {
+  it.each([
+    ['server01', 'leaf01', 80, 'unknown ipvs-unknown', 'passed'],
+    ['server01', 'leaf01', 22, 'dropped', 'failed'],
+    ['server01', 'server01', 80, 'dropped', 'failed'],
+    ['leaf01', 'leaf01', 80, 'dropped', 'failed'],
+  ])('on %s: a routing drop on %s for port %i is %s', async (balancer, router, port, outcome, verdict) => {
+    const network = serve(leafSpine(), balancer).route(router, `${TARGET}/32`, [], { type: 'blackhole' })
+    const result = await checkAll(network, `from: server01, reach: ${TARGET}, port: ${port}`)
+    expect([await judge(network, port), result.verdict]).toEqual([outcome, verdict])
+  })
+
   it('leaves only its services unverified', async () => {
     const network = serve(leafSpine())
     expect([await judge(network, 80), await judge(network, 22), await judge(network)]).toEqual([
