@@ -131,6 +131,8 @@ function defineTests() {
     await expectSuccess(server.engine.docker('run', ...options.split(' '), 'netq-agent'))
     await server.waitForOutput('netq show bgp', /65002.*65003|65003.*65002/s, 120_000)
     await server.waitForOutput('netq show lldp', /swp1 .* swp2/, 120_000)
-    expect(await server.run('netq show services 2>&1')).not.toMatch(/bgpd|UNREADABLE/)
+    const services = await server.run('netq show services 2>&1')
+    expect(services).not.toMatch(/bgpd/)
+    expect(services.match(/UNREADABLE.*/g)).toEqual([expect.stringContaining('an agent in a container')])
   }, 900_000)
 }

@@ -21,7 +21,7 @@ interface TableHealth {
   failing?: { readonly since: number; readonly reason: string }
   /** Rows that are over the row limit or malformed. */
   droppedRows?: number
-  /** The subjects that no installed program can list. */
+  /** The subjects that the agent cannot list. */
   unseen?: readonly string[]
 }
 
@@ -123,15 +123,17 @@ function setDroppedRows(health: TableHealth, droppedRows: number): boolean {
   return hasChanged
 }
 
-/** Shortens the reasons until all entries fit in a heartbeat. */
+/** Shortens the reasons until all entries fit in a heartbeat, beside the unseen subjects. */
 export function truncateToFitHeartbeat(
   unreadable: Readonly<Record<string, CollectionFailure>>,
+  unseen: UnseenSubjects = {},
 ): Readonly<Record<string, CollectionFailure>> {
+  const maxBytes = MAX_HEARTBEAT_BYTES - JSON.stringify(unseen).length
   for (const length of REASON_LENGTHS) {
     const truncated = { ...unreadable }
     for (const [name, entry] of Object.entries(unreadable))
       truncated[name] = { ...entry, why: truncatePrintable(entry.why, length) }
-    if (Buffer.byteLength(JSON.stringify(truncated)) <= MAX_HEARTBEAT_BYTES) return truncated
+    if (Buffer.byteLength(JSON.stringify(truncated)) <= maxBytes) return truncated
   }
   // A table that is left out would count as current.
   return Object.fromEntries(Object.entries(unreadable).map(([name, { since }]) => [name, { since, why: '' }]))

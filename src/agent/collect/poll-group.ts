@@ -206,6 +206,7 @@ export class TablePollGroup implements PollScheduler {
   }
 
   private async poll(selected: readonly SourcePollState[], isTriggered: boolean): Promise<void> {
+    const { health, node, ordering } = this.options
     const startedAt = performance.now()
     const durations = new Map<SourcePollState, number>()
     const run = async (state: SourcePollState) => {
@@ -220,7 +221,8 @@ export class TablePollGroup implements PollScheduler {
       const states = this.getStates(table)
       const polled = states.filter((state) => runs.has(state))
       await Promise.all(polled.map((state) => runs.get(state)))
-      if (this.incremental) await this.options.ordering.waitForDependency(table)
+      if (polled.length > 0) health.recordUnseen(table, await listUnseen(table, states, node))
+      if (this.incremental) await ordering.waitForDependency(table)
       if (polled.length === 0 || this.abortController.signal.aborted) return
       const parseStartedAt = performance.now()
       await this.parseAndEmit(table, states, startedAt)
@@ -256,7 +258,6 @@ export class TablePollGroup implements PollScheduler {
     startedAt: number,
   ): Promise<void> {
     const { ordering, health, maxRows } = this.options
-    health.recordUnseen(table, listUnseen(states))
     const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) return health.recordFailure(table, startedAt, problem)
     if (states.some((state) => state.status === 'unread')) return

@@ -1,6 +1,9 @@
+import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import type { SourceSubject, TableSource } from '../../tables/core/source-definitions.ts'
 import { describeUnseenSubject } from '../definitions/missing-tools.ts'
 import type { SourceReadResult } from '../sources/exec.ts'
+import type { NodeAccess } from '../sources/node-access.ts'
+import { mayHaveSubject } from '../sources/subjects.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 
 /** A burst of triggers causes one poll, this long after the last one or MAX_DEBOUNCE_MS after the first. */
@@ -30,7 +33,7 @@ export class SourcePollState {
   private isServingTrigger = false
   /** Explains the part of the latest output that could not be read. */
   gap: string | undefined
-  /** What the node may have, and the latest poll could not list because a program is missing. */
+  /** What the node may have, and the latest poll could not list. */
   unseen: SourceSubject | undefined
   /** Time of the extra poll that the latest output asked for. */
   repeatAt = Number.POSITIVE_INFINITY
@@ -157,7 +160,15 @@ function getProgramName(source: TableSource): string {
   return 'name' in source ? source.name : (source.scriptName ?? source.argv[0] ?? '')
 }
 
-/** Lists what these sources of a table could not list. */
-export const listUnseen = (states: readonly SourcePollState[]): SourceSubject[] => [
-  ...new Set(states.flatMap(({ unseen }) => unseen ?? [])),
-]
+/** Lists what the sources of a table could not list, also of a daemon that none of them reaches. */
+export async function listUnseen(
+  table: LinuxTableDefinition,
+  states: readonly SourcePollState[],
+  node: NodeAccess,
+): Promise<SourceSubject[]> {
+  const subjects = new Set(states.flatMap(({ unseen }) => unseen ?? []))
+  const isRead = states.every(({ status }) => status === 'read' || status === 'absent')
+  const daemon = isRead ? table.findUnanswered?.(states.map(({ output }) => output)) : undefined
+  if (daemon && (await mayHaveSubject(daemon, node))) subjects.add(daemon)
+  return [...subjects]
+}

@@ -1,4 +1,4 @@
-import type { SourceSubject } from '../../tables/core/source-definitions.ts'
+import type { DaemonSubject, ListingSubject, ProgramSubject } from '../../tables/core/source-definitions.ts'
 
 /** Why a table is unreadable on a node that lacks an optional tool. Agents of every release send these. */
 export const FPING_NOT_INSTALLED = 'fping is not installed (apt-get install fping)'
@@ -16,13 +16,13 @@ export const describeMissingTool = (reason: unknown): string | undefined => TITL
 export const isMissingTool = (reason: unknown): boolean => TITLE_BY_REASON.has(reason)
 
 /**
- * By table title, the subjects that a node may have, and that no installed program can list. The rest of the
- * table is current. A later agent may send subjects that this release does not know.
+ * By table title, the subjects that a node may have, and that its agent cannot list. The rest of the table is
+ * current. A later agent may send subjects that this release does not know.
  */
 export type UnseenSubjects = Readonly<Record<string, readonly string[]>>
 
 /** What is unseen, and the Debian package that lists it. */
-const DETAILS_BY_SUBJECT: Readonly<Record<SourceSubject, readonly [what: string, packageName: string]>> = {
+const DETAILS_BY_SUBJECT: Readonly<Record<ProgramSubject, readonly [what: string, packageName: string]>> = {
   nftables: ['the nftables rules', 'nftables'],
   'iptables-nft': ['the matches and targets of iptables-nft', 'iptables'],
   'iptables-legacy': ['the legacy iptables rules', 'iptables'],
@@ -38,8 +38,22 @@ const DETAILS_BY_SUBJECT: Readonly<Record<SourceSubject, readonly [what: string,
   containerd: ['the containers of containerd', 'containerd'],
 }
 
+const REASON_BY_SUBJECT: Readonly<Record<DaemonSubject | ListingSubject, string>> = {
+  bgp: 'a daemon uses the BGP port, but the agent reaches no control socket of FRR or BIRD',
+  ospf: 'a daemon has an OSPF socket, but the agent reaches no control socket of FRR or BIRD',
+  vrrp: "a daemon has a VRRP socket, but the agent finds neither keepalived nor FRR's vrrpd",
+  host: "an agent in a container does not see the host's services, time daemon or containers",
+  'host-sockets': "the agent's container needs /host/run to reach the host's lldpd",
+  'tc-filter': 'tc filter show failed',
+  'vni-map': 'bridge vlan tunnelshow or bridge vni show failed',
+  nexthop: 'ip nexthop show failed',
+  'team-state': 'teamd does not answer teamdctl',
+}
+
 export function describeUnseenSubject(subject: string): string {
+  if (Object.hasOwn(REASON_BY_SUBJECT, subject))
+    return REASON_BY_SUBJECT[subject as keyof typeof REASON_BY_SUBJECT]
   if (!Object.hasOwn(DETAILS_BY_SUBJECT, subject)) return `a program that lists ${subject} is missing`
-  const [what, packageName] = DETAILS_BY_SUBJECT[subject as SourceSubject]
+  const [what, packageName] = DETAILS_BY_SUBJECT[subject as ProgramSubject]
   return `listing ${what} needs the package ${packageName}`
 }

@@ -166,7 +166,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
       spooledBatches: spool.count + this.backlog.count,
       spooledBytes: spool.bytes + this.backlog.size,
       unacknowledgedBatches: spool.countAfter(this.acknowledgedSeq) + this.backlog.count,
-      ...(unreadable && { unreadable: truncateToFitHeartbeat({ ...recovering, ...unreadable }) }),
+      ...(unreadable && { unreadable: truncateToFitHeartbeat({ ...recovering, ...unreadable }, unseen) }),
       ...(Object.keys(unseen).length === 0 ? {} : { unseen }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),

@@ -20,6 +20,14 @@ const IFLA = { name: 3, mtu: 4, link: 5, master: 10, linkInfo: 18, linkNamespace
 const IFLA_INFO_KIND = 1
 const NETNSA_NSID = 1
 const NETNSA_FD = 3
+const SOCK_DIAG_BY_FAMILY = 20
+const INET_DIAG_REQUEST_BYTES = 56
+const INET_DIAG_OFFSETS = { states: 4, local: 8, remote: 10 }
+/** AF_INET and AF_INET6. */
+const IP_FAMILIES = [2, 10]
+const IPPROTO_TCP = 6
+/** A local port counts in LISTEN, and a remote one in ESTABLISHED and SYN-SENT. */
+const TCP_STATES_BY_SIDE = { local: 1 << 10, remote: (1 << 1) | (1 << 2) }
 const NFT_MSG_GETTABLE = (10 << 8) | 1
 const IPSET_CMD_LIST = (6 << 8) | 7
 /** An nfgenmsg, IPSET_ATTR_PROTOCOL 6, and IPSET_ATTR_FLAGS with IPSET_FLAG_LIST_SETNAME. */
@@ -86,6 +94,21 @@ export function countIpsets(fd: number): number {
 export function countConfiguredQdiscs(fd: number): number {
   const qdiscs = request(fd, RTM_GETQDISC, NLM_F_DUMP, Buffer.alloc(TCMSG_BYTES))
   return qdiscs.filter((message) => message.readUInt32LE(TCMSG_HANDLE_OFFSET) !== 0).length
+}
+
+/**
+ * True if a socket listens on a TCP port, or connects to it. The kernel filters the sockets.
+ * @param fd a sock_diag socket
+ */
+export function isTcpPortInUse(fd: number, port: number): boolean {
+  const hasSocket = (family: number, side: 'local' | 'remote') => {
+    const body = Buffer.alloc(INET_DIAG_REQUEST_BYTES)
+    body.set([family, IPPROTO_TCP])
+    body.writeUInt32LE(TCP_STATES_BY_SIDE[side], INET_DIAG_OFFSETS.states)
+    body.writeUInt16BE(port, INET_DIAG_OFFSETS[side])
+    return request(fd, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, body).length > 0
+  }
+  return IP_FAMILIES.some((family) => hasSocket(family, 'local') || hasSocket(family, 'remote'))
 }
 
 export function createSystemError(action: string, errno: number): NodeJS.ErrnoException {

@@ -4,21 +4,25 @@ import { closeSync, existsSync } from 'node:fs'
 import { listDirectory } from '../../base/platform/files.ts'
 import { loadSocketCalls } from '../../base/platform/native/ffi.ts'
 import { AF_NETLINK, NETLINK_NETFILTER, NETLINK_ROUTE, SOCK_RAW } from '../../base/platform/native/netlink.ts'
-import type { SourceSubject } from '../../tables/core/source-definitions.ts'
+import { NETLINK_SOCK_DIAG } from '../../base/platform/native/tcp-sockets.ts'
+import type { DaemonSubject, ProgramSubject } from '../../tables/core/source-definitions.ts'
 import {
   countConfiguredQdiscs,
   countIpsets,
   countNftablesTables,
   createSystemError,
+  isTcpPortInUse,
   requestLinks,
 } from './netlink-requests.ts'
 import type { NodeAccess } from './node-access.ts'
-import { readShortFile } from './sysctl.ts'
+import { readProcFiles, readShortFile } from './sysctl.ts'
 
 /** Sends a request on a new netlink socket of this protocol. */
 type NetlinkRequester = <T>(protocol: number, request: (fd: number) => T) => T
 type SubjectTest = (ask: NetlinkRequester) => boolean
 
+const BGP_PORT = 179
+const IP_PROTOCOLS = { ospf: 89, vrrp: 112 }
 /** How a kernel without a netfilter subsystem refuses the socket or the request. */
 const NO_SUBSYSTEM_ERRORS: readonly unknown[] = ['EPROTONOSUPPORT', 'EINVAL', 'ENOTSUP']
 
@@ -40,9 +44,18 @@ function hasLegacyTables(path: string): boolean {
   return names === undefined ? existsSync(path) : names !== ''
 }
 
+/** The kernel lists the protocol of a raw socket as its local port. */
+const hasRawSocket = (protocol: number): boolean =>
+  readProcFiles(['/proc/net/raw', '/proc/net/raw6'])
+    .matchAll(/^ *\d+: \w+:(\w{4}) /gm)
+    .some(([, port]) => Number(`0x${port}`) === protocol)
+
+/** The agent image monitors its host. In the server image, the node is the container itself. */
+const isAgentImage = (): boolean => process.env.NETQ_CONTAINER_ROLE === 'agent'
+
 const hasNftables: SubjectTest = (ask) => hasNetfilterObjects(ask, countNftablesTables)
 
-const TEST_BY_SUBJECT: Readonly<Record<SourceSubject, SubjectTest>> = {
+const TEST_BY_SUBJECT: Readonly<Record<ProgramSubject | DaemonSubject, SubjectTest>> = {
   nftables: hasNftables,
   'iptables-nft': hasNftables,
   'iptables-legacy': () => ['ip', 'ip6'].some((ip) => hasLegacyTables(`/proc/net/${ip}_tables_names`)),
@@ -65,10 +78,18 @@ const TEST_BY_SUBJECT: Readonly<Record<SourceSubject, SubjectTest>> = {
     ),
   lldpd: () => existsSync('/run/lldpd.socket'),
   containerd: () => existsSync('/run/containerd/containerd.sock'),
+  bgp: (ask) => ask(NETLINK_SOCK_DIAG, (fd) => isTcpPortInUse(fd, BGP_PORT)),
+  ospf: () => hasRawSocket(IP_PROTOCOLS.ospf),
+  vrrp: () => hasRawSocket(IP_PROTOCOLS.vrrp),
+  host: isAgentImage,
+  'host-sockets': () => isAgentImage() && !existsSync('/host/run'),
 }
 
 /** Returns false only if the node certainly has no such thing. A refused request shows nothing. */
-export async function mayHaveSubject(subject: SourceSubject, node: NodeAccess): Promise<boolean> {
+export async function mayHaveSubject(
+  subject: ProgramSubject | DaemonSubject,
+  node: NodeAccess,
+): Promise<boolean> {
   try {
     const { ffi, open } = await loadSocketCalls()
     const ask: NetlinkRequester = (protocol, request) => {

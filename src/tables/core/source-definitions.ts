@@ -71,7 +71,7 @@ interface PollSchedule {
 }
 
 /** What an optional program lists. The agent can tell without the program whether a node has any. */
-export type SourceSubject =
+export type ProgramSubject =
   | 'nftables'
   | 'iptables-nft'
   | 'iptables-legacy'
@@ -86,12 +86,20 @@ export type SourceSubject =
   | 'lldpd'
   | 'containerd'
 
+/** What a daemon that the agent cannot reach would list. `host` is what a container sees nothing of. */
+export type DaemonSubject = 'bgp' | 'ospf' | 'vrrp' | 'host' | 'host-sockets'
+
+/** What an installed program failed to list, while the rest of its table is current. */
+export type ListingSubject = 'tc-filter' | 'vni-map' | 'nexthop' | 'team-state'
+
+export type SourceSubject = ProgramSubject | DaemonSubject | ListingSubject
+
 /** The output of a command. A command that is not installed is logged once and is not an error. */
 export interface ExecSource extends PollSchedule, ExecCommand {
   readonly kind: 'exec'
   /** If the program is missing and the node may have such a thing, the agent reports it as unseen. */
-  readonly subject?: SourceSubject
-  /** Returns what an output leaves out, because a second program is missing. */
+  readonly subject?: ProgramSubject
+  /** Returns what an output leaves out, because a second program is missing or a listing failed. */
   readonly findUnseen?: (output: string) => SourceSubject | undefined
   /** Files in /proc. While all are empty or missing, the output is empty and no process is started. */
   readonly requiresAnyOf?: readonly string[]

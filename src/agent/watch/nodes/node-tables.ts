@@ -56,7 +56,7 @@ export function createNodeTables(options: NodeTableOptions): LinuxTableDefinitio
   const adapt = (table: LinuxTableDefinition): LinuxTableDefinition => {
     const { name, incremental } = table
     const define = (source: TableSource, parse: () => Row[]) => {
-      const { incremental: _, dateChanges: __, ...schema } = table
+      const { incremental: _, dateChanges: __, findUnanswered: ___, ...schema } = table
       return defineLinuxTable(schema, { sources: [source], parse })
     }
     if (name === 'lldp') return define(lldpSource, () => listCables().map(toLldpRow))

@@ -41,7 +41,7 @@ export class SnapshotCollector {
     const unseen: Record<string, readonly string[]> = {}
     for (const table of tables) {
       const states = table.sources.map((source) => this.states.get(toSourceKey(source))!)
-      const subjects = listUnseen(states)
+      const subjects = await listUnseen(table, states, this.node)
       if (subjects.length > 0) unseen[getTableTitle(table.name)] = subjects
       try {
         const problem = states.find((state) => state.problem !== undefined)?.problem

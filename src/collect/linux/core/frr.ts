@@ -3,6 +3,7 @@ import { parseJsonOutput } from './json.ts'
 
 /** Replaces the response of a daemon that is not running, which is a valid result and not a failure. */
 export const formatDaemonNotRunningLine = (daemon: string) => `no ${daemon}\n`
+export const isNotRunningLine = (output: string): boolean => /^no \S+\n$/.test(output)
 
 /** Matches the error that vtysh prints when the daemon is not running. */
 export const VTYSH_NO_DAEMON_PATTERN = /failed to connect to any daemons/

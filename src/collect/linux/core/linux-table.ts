@@ -1,11 +1,13 @@
 import { compareStrings } from '../../../base/text/format/natural-sort.ts'
 import type {
+  DaemonSubject,
   JsonObject,
   KernelEvent,
   KernelObjectKind,
   TableSource,
 } from '../../../tables/core/source-definitions.ts'
 import type { Row, Table } from '../../../tables/core/table.ts'
+import { isNotRunningLine } from './frr.ts'
 import { parseJsonObjects } from './json.ts'
 
 type SourceOutputs = readonly (string | undefined)[]
@@ -25,6 +27,8 @@ interface Collection {
   parse(outputs: SourceOutputs, at?: number): Row[]
   /** Dates the rows that changed since the previous call, where the source has times of its own. */
   dateChanges?(outputs: SourceOutputs): ChangeAges
+  /** Returns a subject if no daemon has answered. It is unseen if the node may have such a daemon. */
+  findUnanswered?(outputs: SourceOutputs): DaemonSubject | undefined
   /** Set for a large table, which netlink events update in place. */
   readonly incremental?: IncrementalTableSpec
 }
@@ -60,6 +64,11 @@ export interface IncrementalTableSpec {
 export function defineLinuxTable(table: Table, collection: Collection): LinuxTableDefinition {
   const parse: Collection['parse'] = (outputs, at) => uniqueRows(table.keys, collection.parse(outputs, at))
   return { ...table, ...collection, parse }
+}
+
+/** Creates a `findUnanswered` for sources that print nothing, or `no <daemon>`, without a daemon. */
+export function whenAllSilent(subject: DaemonSubject): NonNullable<Collection['findUnanswered']> {
+  return (outputs) => (outputs.every((output) => !output || isNotRunningLine(output)) ? subject : undefined)
 }
 
 /** Derives `parse` from an incremental spec. The table is empty if `requiredSource` is not installed. */

@@ -3,6 +3,7 @@ import {
   defineScriptSource,
   type ExecSource,
 } from '../../../tables/core/source-definitions.ts'
+import { DEFINE_TRY_LISTING, hasFailedListing, removeFailureMarks } from '../core/failed-listing.ts'
 
 const COUNTER_INTERVAL_MS = 5000
 
@@ -21,7 +22,8 @@ export const tcFilterSource: ExecSource = {
   ...defineScriptSource(
     'tc filters',
     `command -v tc >/dev/null || exit 127
-show() { echo "on $*" && tc filter show dev "$@" 2>/dev/null || :; }
+${DEFINE_TRY_LISTING}
+show() { echo "on $*" && try_listing tc filter show dev "$@"; }
 tc qdisc show | while read -r _ kind handle _ port _; do
   case $kind/$handle in
   clsact/*) show "$port" ingress; show "$port" egress ;;
@@ -33,6 +35,7 @@ done`,
     { triggers: ['tc'], isEventDriven: true },
   ),
   subject: 'qdisc',
+  findUnseen: (output) => (hasFailedListing(output) ? 'tc-filter' : undefined),
 }
 
 export interface Qdisc {
@@ -83,15 +86,17 @@ export interface TcFilterList {
 
 /** Parses the output of `tcFilterSource`. Attachment points without filters are omitted. */
 export function parseTcFilters(output = ''): TcFilterList[] {
-  return output.split(/^(?=on )/m).flatMap((section) => {
-    const [, name, position] = /^on (\S+) (.+)/.exec(section) ?? []
-    // `tc` heads the filters of each priority with a line that has no handle.
-    const entries = section.split(/^(?=filter )/m).slice(1)
-    const filters = entries
-      .filter((entry) => !/chain \d+\s*(fh \S+ ht divisor \d+\s*)?$/.test(entry))
-      .map(formatFilter)
-    return name && position && filters.length > 0 ? [{ interface: name, position, filters }] : []
-  })
+  return removeFailureMarks(output)
+    .split(/^(?=on )/m)
+    .flatMap((section) => {
+      const [, name, position] = /^on (\S+) (.+)/.exec(section) ?? []
+      // `tc` heads the filters of each priority with a line that has no handle.
+      const entries = section.split(/^(?=filter )/m).slice(1)
+      const filters = entries
+        .filter((entry) => !/chain \d+\s*(fh \S+ ht divisor \d+\s*)?$/.test(entry))
+        .map(formatFilter)
+      return name && position && filters.length > 0 ? [{ interface: name, position, filters }] : []
+    })
 }
 
 const formatFilter = (entry: string): string =>

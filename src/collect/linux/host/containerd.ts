@@ -6,7 +6,7 @@ import {
 import type { Row } from '../../../tables/core/table.ts'
 import { containerdTable } from '../../../tables/host/containerd.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable, whenAllSilent } from '../core/linux-table.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
@@ -37,6 +37,7 @@ done`,
 
 export const linuxContainerdTable = defineLinuxTable(containerdTable, {
   sources: [source],
+  findUnanswered: whenAllSilent('host'),
   parse: ([output = '']) => parseEachEntry(output.split(/^(?=# )/m).filter(Boolean), parseNamespace).flat(),
 })
 

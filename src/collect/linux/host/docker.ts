@@ -13,7 +13,7 @@ import {
 } from '../../../tables/host/docker.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable, whenAllSilent } from '../core/linux-table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */
 const EVENT_FILTERS = {
@@ -62,6 +62,7 @@ function getAttachments(container: JsonObject): [string, JsonObject][] {
 
 const containerTable = defineLinuxTable(dockerContainerTable, {
   sources: [containerSource, networkSource],
+  findUnanswered: whenAllSilent('host'),
   parse([containers, networks]) {
     const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
     return parseList(containers, containerSource, 'Id').map((item) => {
@@ -101,6 +102,7 @@ function formatPort(port: JsonObject): string[] {
 
 const networkTable = defineLinuxTable(dockerNetworkTable, {
   sources: [networkSource, containerSource],
+  findUnanswered: whenAllSilent('host'),
   parse([networks, containers]) {
     const running = parseList(containers, containerSource, 'Id').filter(({ State }) => State === 'running')
     const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
@@ -119,6 +121,7 @@ const networkTable = defineLinuxTable(dockerNetworkTable, {
 
 const serviceTable = defineLinuxTable(dockerServiceTable, {
   sources: [serviceSource],
+  findUnanswered: whenAllSilent('host'),
   parse([services]) {
     if (!services || isNotManagerResponse(services)) return []
     return parseList(services, serviceSource, 'ID').map((item) => {
@@ -153,6 +156,7 @@ function isNotManagerResponse(output: string): boolean {
 
 const summaryTable = defineLinuxTable(dockerSummaryTable, {
   sources: [infoSource],
+  findUnanswered: whenAllSilent('host'),
   parse([info]) {
     if (!info) return []
     const item = getObject({ info: parseJsonOutput(info, infoSource) }, 'info')

@@ -75,6 +75,7 @@ export interface TimeDaemonReply {
 
 export const linuxNtpTable = defineLinuxTable(ntpTable, {
   sources: [source],
+  findUnanswered: ([output]) => (output === 'none\n' ? 'host' : undefined),
   parse: ([output]) => (output === undefined ? [] : parseNtpStatus(output)),
 })
 

@@ -96,6 +96,7 @@ const commandSource = defineScriptSource(
 
 export const linuxServicesTable = defineLinuxTable(servicesTable, {
   sources: [systemdSource, frrSource, commandSource],
+  findUnanswered: ([systemd]) => (systemd ? undefined : 'host'),
   parse: ([systemd = '', frr = '', commands = '']) =>
     [parseSystemdUnits(systemd), parseFrrDaemons(frr), parseUserCommands(commands)].flat(),
 })

@@ -1,4 +1,5 @@
 import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
+import { DEFINE_TRY_LISTING, hasFailedListing, selectListedJson } from '../core/failed-listing.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 
@@ -7,10 +8,12 @@ export const vlanTunnelSource: ExecSource = {
   ...defineScriptSource(
     'vlan tunnels',
     `command -v bridge >/dev/null || exit 0
-bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
+${DEFINE_TRY_LISTING}
+try_listing bridge -compressvlans -j vlan tunnelshow`,
     { triggers: ['link'], isEventDriven: true },
   ),
   subject: 'vxlan',
+  findUnseen: (output) => (hasFailedListing(output) ? 'vni-map' : undefined),
 }
 
 /** Maps consecutive VLANs, starting at `vlan`, to consecutive VNIs, starting at `vni`. */
@@ -24,9 +27,8 @@ export interface VlanVniRange {
 
 /** Parses the output of `vlanTunnelSource`. */
 export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
-  const ports = output?.trim()
-    ? parseJsonObjects(repairIproute4Tunnels(output), vlanTunnelSource, ['ifname'])
-    : []
+  const json = selectListedJson(output)
+  const ports = json ? parseJsonObjects(repairIproute4Tunnels(json), vlanTunnelSource, ['ifname']) : []
   return ports.flatMap((port) =>
     getObjectList(port, 'tunnels').map((tunnel) => {
       const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))

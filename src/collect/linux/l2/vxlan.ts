@@ -3,6 +3,12 @@ import { dropUnsetAddress } from '../../../tables/core/placeholders.ts'
 import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { vxlanTable } from '../../../tables/l2/vxlan.ts'
+import {
+  DEFINE_TRY_LISTING,
+  hasFailedListing,
+  removeFailureMarks,
+  selectListedJson,
+} from '../core/failed-listing.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
@@ -31,10 +37,12 @@ done
 [ "$type" = DEVTYPE=vxlan ] && command -v bridge >/dev/null || exit 0
 echo ${LISTED_MARK}
 { bridge fdb show || echo failed; } | grep -E '^(00:00:00:00:00:00 |failed)'
-bridge -j vni show 2>/dev/null || :`,
+${DEFINE_TRY_LISTING}
+try_listing bridge -j vni show`,
     { triggers: ['flood'] },
   ),
   subject: 'vxlan',
+  findUnseen: (output) => (hasFailedListing(output) ? 'vni-map' : undefined),
 }
 
 export const linuxVxlanTable = defineLinuxTable(vxlanTable, {
@@ -106,9 +114,9 @@ interface FloodLists {
 /** Parses the output of `floodSource`. */
 function parseFloodLists(output: string): FloodLists {
   const lists = new Map<string, string[]>()
-  const lines = output.split('\n').filter((line) => !['', LISTED_MARK].includes(line.trim()))
-  const jsonStart = lines.findIndex((line) => line.startsWith('['))
-  for (const line of jsonStart < 0 ? lines : lines.slice(0, jsonStart)) {
+  const [entries = '', ...rest] = `\n${output}`.split(/^(?=\[)/m)
+  const lines = removeFailureMarks(entries).split('\n')
+  for (const line of lines.filter((text) => !['', LISTED_MARK].includes(text.trim()))) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]
     if (port === undefined)
       throw unexpectedOutputError(floodSource, `expected a flood list entry, got "${line.slice(0, 60)}"`)
@@ -117,8 +125,8 @@ function parseFloodLists(output: string): FloodLists {
     const key = vni === undefined ? port : `${port} ${vni}`
     if (to !== undefined) lists.set(key, [...(lists.get(key) ?? []), to])
   }
-  const ports =
-    jsonStart < 0 ? [] : parseJsonObjects(lines.slice(jsonStart).join('\n'), floodSource, ['ifname'])
+  const json = selectListedJson(rest.join(''))
+  const ports = json ? parseJsonObjects(json, floodSource, ['ifname']) : []
   const vnis = ports.flatMap((port) =>
     getObjectList(port, 'vnis').flatMap((range) => {
       const vni = getNumber(range, 'vni')

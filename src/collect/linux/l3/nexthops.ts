@@ -1,4 +1,9 @@
-import { defineScriptSource, type JsonObject } from '../../../tables/core/source-definitions.ts'
+import {
+  defineScriptSource,
+  type ExecSource,
+  type JsonObject,
+} from '../../../tables/core/source-definitions.ts'
+import { DEFINE_TRY_LISTING, hasFailedListing, selectListedJson } from '../core/failed-listing.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getObject, getObjectList } from '../core/json-getters.ts'
 
@@ -7,20 +12,25 @@ import { getNumber, getObject, getObjectList } from '../core/json-getters.ts'
  * net.ipv4.nexthop_compat_mode is 0; otherwise each route includes its hops. If `ip` lacks the command, the
  * routes' `nh_info` is used.
  */
-export const nexthopSource = defineScriptSource(
-  'nexthops',
-  `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
+export const nexthopSource: ExecSource = {
+  ...defineScriptSource(
+    'nexthops',
+    `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
 [ "$compat" = 0 ] || only=fdb
-ip -j nexthop show $only 2>/dev/null || :`,
-  { triggers: ['nexthop'], isEventDriven: true },
-)
+${DEFINE_TRY_LISTING}
+try_listing ip -j nexthop show $only`,
+    { triggers: ['nexthop'], isEventDriven: true },
+  ),
+  findUnseen: (output) => (hasFailedListing(output) ? 'nexthop' : undefined),
+}
 
 /** Nexthop objects by ID. Each has `gateway` and `dev`, or a `group` of IDs. */
 export type NexthopObjects = ReadonlyMap<number, JsonObject>
 
 /** Combines the `nh_info` of the routes with the output of `nexthopSource`. */
 export function indexNexthops(routes: readonly JsonObject[], output?: string): NexthopObjects {
-  const listed = output?.trim() ? parseJsonObjects(output, nexthopSource, []) : []
+  const json = selectListedJson(output)
+  const listed = json ? parseJsonObjects(json, nexthopSource, []) : []
   return new Map(
     [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {
       const id = getNumber(object, 'id')

@@ -9,7 +9,7 @@ import type { Row } from '../../../tables/core/table.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { getString } from '../core/json-getters.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable, whenAllSilent } from '../core/linux-table.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
@@ -39,6 +39,7 @@ const LABEL = 'lldpcli -f json0 show neighbors'
 
 export const linuxLldpTable = defineLinuxTable(lldpTable, {
   sources: [source],
+  findUnanswered: whenAllSilent('host-sockets'),
   parse: ([output]) => (output === undefined ? [] : parseLldpNeighbors(output)),
 })
 

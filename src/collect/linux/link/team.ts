@@ -36,6 +36,8 @@ timeout 5 $enter sh -c "$dump" sh "$@"
   subject: 'team',
   requiresProgram: 'teamdctl',
   isOptional: true,
+  findUnseen: (output) =>
+    (output.match(/^team \S+$/gm)?.length ?? 0) > parseTeams(output).size ? 'team-state' : undefined,
 }
 
 export interface TeamState {

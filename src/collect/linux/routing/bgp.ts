@@ -18,7 +18,12 @@ import {
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectValuedEntries, getString } from '../core/json-getters.ts'
-import { type ChangeAges, defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
+import {
+  type ChangeAges,
+  defineLinuxTable,
+  type LinuxTableDefinition,
+  whenAllSilent,
+} from '../core/linux-table.ts'
 import {
   birdDetailsSource,
   birdSessionsSource,
@@ -310,6 +315,7 @@ function createSessionDater(): (outputs: readonly (string | undefined)[]) => Cha
 
 export const linuxBgpTable = defineLinuxTable(bgpTable, {
   sources: [bgpSummarySource, failedSource, birdSessionsSource],
+  findUnanswered: whenAllSilent('bgp'),
   parse: ([output, failed, bird]) => {
     const findReason = parseFailureReasons(failed)
     const sessions = parseSessions(output).map(({ pfxRx, prefixes, uptimeMs, ...session }) => ({

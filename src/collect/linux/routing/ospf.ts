@@ -20,7 +20,7 @@ import {
   getObjectValuedEntries,
   getString,
 } from '../core/json-getters.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable, whenAllSilent } from '../core/linux-table.ts'
 import { birdOspfSource, parseBirdOspf } from './bird-ospf.ts'
 
 const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
@@ -228,6 +228,7 @@ function getLinkLocalAddress(item: JsonObject): string | null {
 
 export const linuxOspfTable = defineLinuxTable(ospfTable, {
   sources: [...Object.values(ospfSources), birdOspfSource],
+  findUnanswered: whenAllSilent('ospf'),
   parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6, configOutput6, bird]) => [
     ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
     ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6, configOutput6),

@@ -9,7 +9,7 @@ import { vrrpTable } from '../../../tables/routing/vrrp.ts'
 import { parseOptionalFrrResponses } from '../core/frr.ts'
 import { toValidObject, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getString, getStringList } from '../core/json-getters.ts'
-import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
+import { defineLinuxTable, type LinuxTableDefinition, whenAllSilent } from '../core/linux-table.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 import { KeepalivedParser, keepalivedSource } from './keepalived.ts'
 
@@ -23,6 +23,7 @@ export function createLinuxVrrpTable(): LinuxTableDefinition {
   const keepalived = new KeepalivedParser()
   return defineLinuxTable(vrrpTable, {
     sources: [vrrpdSource, keepalivedSource],
+    findUnanswered: whenAllSilent('vrrp'),
     parse: ([vrrpdOutput, keepalivedOutput]) => [
       ...parseVrrpdRouters(vrrpdOutput),
       ...keepalived.parse(keepalivedOutput),

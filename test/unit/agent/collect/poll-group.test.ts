@@ -7,7 +7,7 @@ import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
 import * as subjects from '../../../../src/agent/sources/subjects.ts'
 import { parseJsonObjects } from '../../../../src/collect/linux/core/json.ts'
-import type { LinuxTableDefinition } from '../../../../src/collect/linux/core/linux-table.ts'
+import { type LinuxTableDefinition, whenAllSilent } from '../../../../src/collect/linux/core/linux-table.ts'
 import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
@@ -138,6 +138,15 @@ it('follows a subject that comes and goes while its program is missing, with a f
     await expect.poll(() => health.unseen).toEqual(unseen)
     expect(health.unreadable).toEqual({})
   }
+})
+
+it('reports a daemon that gives no answer as unseen, while its table stays current', async () => {
+  vi.stubEnv('NETQ_CONTAINER_ROLE', 'agent')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const silent = { ...sampleTable('ntp', ['true']), findUnanswered: whenAllSilent('host') }
+  const { group, health } = createPollGroup(silent, { onRows: vi.fn() })
+  group.pollAll()
+  await expect.poll(() => [health.unseen, health.unreadable]).toEqual([{ ntp: ['host'] }, {}])
 })
 
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {

@@ -22,6 +22,10 @@ it('does not verify a path through rules that no program can list', async () => 
   expect((await trace(withUnseen('nftables'), TARGET, SOURCE, { strict: true })).exit).toBe(2)
 })
 
+it('does not verify a path through tc filters whose listing failed', async () => {
+  expect((await trace(withUnseen('tc-filter'), TARGET, SOURCE)).body).toContain('tc filter show failed')
+})
+
 it('verifies a path that meets none of the unseen ipsets', async () => {
   expect((await trace(withUnseen('ipset'), TARGET, SOURCE, { strict: true })).exit).toBe(0)
 })
