@@ -7,8 +7,6 @@ import { QueryDaemon } from '../netqd.ts'
 // Query data is short-lived, and with a high heap limit V8 lets the heap grow to four times the live size.
 // Running all checks on 1,000 nodes three times peaks at 396 MiB instead of 592, in the same time (measured).
 setFlagsFromString('--heap-growing-percent=40')
-// A worker that streams rows has a small live heap, which V8 would otherwise collect ten times per second.
-setFlagsFromString('--initial-old-space-size=64')
 // The rows of small tables are kept, from which V8 would conclude that the millions of routes are too.
 setFlagsFromString('--no-allocation-site-pretenuring')
 // The young generation of a worker keeps this size while the process is small.

@@ -4,6 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { collectGarbage } from '../../base/platform/daemon/idle-memory.ts'
 import { optimizeOnlyHotCode } from '../../base/platform/daemon/optimization.ts'
 import { loadMallocControl } from '../../base/platform/native/malloc.ts'
+import { readThreadCpuMs } from '../../base/platform/thread-cpu.ts'
 
 const MIB = 2 ** 20
 /** A thread that holds more has the data of a large network or query. */
@@ -19,6 +20,11 @@ const MIN_GROWTH_SHARE = 0.15
 const LARGE_PROCESS_BYTES = 512 * MIB
 /** With more, netqd needs its full speed from the start. */
 const MAX_SMALL_NODES = 50
+/**
+ * V8 starts no full collection in a new thread until its old generation has this size. A worker that streams
+ * the rows of a large network has a small live heap, which would otherwise be collected ten times per second.
+ */
+const INITIAL_OLD_SPACE_MIB = { small: 32, large: 64 }
 /** The main thread is tidied this long after work has begun. */
 const CONTROL_DELAY_MS = 500
 /** Only a compacting collection returns fragmented pages. It also discards code, which is compiled again. */
@@ -42,8 +48,9 @@ export class CollectionPacer {
     return now >= this.nextAt
   }
 
-  recordCollection(startedAt: number, endedAt: number): void {
-    this.nextAt = startedAt + (endedAt - startedAt) / MAX_COLLECTION_SHARE
+  /** @param cpuMs its CPU time. Its wall time would let garbage pile up whenever the machine is busy. */
+  recordCollection(startedAt: number, cpuMs: number): void {
+    this.nextAt = startedAt + cpuMs / MAX_COLLECTION_SHARE
   }
 }
 
@@ -100,8 +107,9 @@ export function releaseGarbage(isRecurring: boolean): void {
   const hasGrown = measureHeap() >= keptBytes + growthBytes
   const mustWait = isLight && isRecurring && !pacer.allows(startedAt)
   if (!isBloated && (!hasGrown || mustWait)) return
+  const cpuBeforeMs = readThreadCpuMs()
   collectGarbage(isBloated)
-  pacer.recordCollection(startedAt, performance.now())
+  pacer.recordCollection(startedAt, readThreadCpuMs() - cpuBeforeMs)
   keptBytes = measureHeap()
   if (!isBloated) return
   compactionDueAt = performance.now() + COMPACTION_DELAY_MS.later
@@ -111,7 +119,9 @@ export function releaseGarbage(isRecurring: boolean): void {
 /** Call it once, in the main thread. The settings apply to all threads. */
 export async function startMemoryControl(): Promise<void> {
   const setYoungGrowth = (factor: number) => setFlagsFromString(`--semi-space-growth-factor=${factor}`)
+  const setInitialOldSpace = (mib: number) => setFlagsFromString(`--initial-old-space-size=${mib}`)
   setYoungGrowth(1)
+  setInitialOldSpace(INITIAL_OLD_SPACE_MIB.small)
   const malloc = await loadMallocControl()
   let wasSmall: boolean | undefined
   control = () => {
@@ -123,6 +133,7 @@ export async function startMemoryControl(): Promise<void> {
     if (isSmall === wasSmall) return
     wasSmall = isSmall
     setYoungGrowth(isSmall ? 1 : 2)
+    setInitialOldSpace(INITIAL_OLD_SPACE_MIB[isSmall ? 'small' : 'large'])
     optimizeOnlyHotCode(isSmall)
     // A small young generation is collected sooner than other threads can be woken to help.
     setFlagsFromString(isSmall ? '--no-parallel-scavenge' : '--parallel-scavenge')

@@ -1,3 +1,4 @@
+import { readThreadCpuMs } from '../../base/platform/thread-cpu.ts'
 import type { BaselineRows } from '../../detect/definitions/baseline.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { addBaseline } from '../../network/expectations/baseline.ts'
@@ -16,7 +17,7 @@ import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import type { AgentRecord, StoreReader } from '../definitions/store-reader.ts'
-import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
+import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS } from './trace.ts'
 
 /** The data that a pass asked for but that was not loaded. */
 interface Missing {

@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { readThreadCpuMs } from '../../base/platform/thread-cpu.ts'
 import { normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { sendFromBeyond, sendFromHost, sendFromOutside } from '../../network/forwarding/agentless-sender.ts'
@@ -36,12 +37,6 @@ import { checkTtl } from '../../network/forwarding/ttl.ts'
 export const MAX_TRACE_CPU_MS = 5000
 /** Limits the duration on a busy machine, after which the client has given up. */
 export const MAX_TRACE_WALL_MS = 20_000
-
-/** CPU time, unlike wall time, does not depend on the load of the machine. */
-export function readThreadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1000
-}
 
 /** An IP address, or a MAC address in a VLAN. */
 type Destination = { readonly ip: string } | { readonly mac: string; readonly vlan: number }

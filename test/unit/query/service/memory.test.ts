@@ -15,6 +15,6 @@ it.each([
 it('forced collections wait for the start to end, and then take at most MAX_COLLECTION_SHARE of the time', () => {
   const pacer = new CollectionPacer(1000)
   expect([15_999, 16_000].map((now) => pacer.allows(now))).toEqual([false, true])
-  pacer.recordCollection(20_000, 20_050)
+  pacer.recordCollection(20_000, 50)
   expect([24_999, 25_000].map((now) => pacer.allows(now))).toEqual([false, true])
 })
