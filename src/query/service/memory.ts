@@ -31,6 +31,8 @@ const CONTROL_DELAY_MS = 500
 const COMPACTION_DELAY_MS = { first: 50_000, later: 120_000 }
 /** A compaction costs 50 ms, so it waits until the heap has grown by this much. */
 const MIN_COMPACTED_BYTES = 2 * MIB
+/** In a small process, a task that has taken this much returns it at once, before another peak adds to it. */
+const MAX_LEFTOVER_BYTES = 20 * MIB
 /** A busy thread would spend a fifth of its time on these collections, and V8 has its own. */
 const MAX_COLLECTION_SHARE = 0.01
 /** What a thread allocates at its start is mostly code and schemas, which stay. */
@@ -96,7 +98,9 @@ export function measureHeap(): number {
 export function releaseGarbage(isRecurring: boolean): void {
   const heap = getHeapStatistics()
   const isLight = keptBytes < HEAVY_HEAP_BYTES / 2
+  const leftoverBytes = heap.total_physical_size - Math.max(compactedBytes, keptBytes)
   const isBloated =
+    (!isRecurring && leftoverBytes >= MAX_LEFTOVER_BYTES && isProcessSmall()) ||
     (!isRecurring && heap.total_heap_size + heap.external_memory >= HEAVY_HEAP_BYTES) ||
     (isLight &&
       performance.now() > compactionDueAt &&
