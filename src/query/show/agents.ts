@@ -240,6 +240,7 @@ export async function readHostsWithoutTimeDaemon(
 ): Promise<ReadonlySet<string>> {
   const candidates = agents
     .filter(({ info }) => info.ntpSync === undefined && !info.notProvided?.includes(ntpTable.name))
+    .filter(({ info }) => !info.unseen?.[getTableTitle(ntpTable.name)])
     .filter((agent) => TABLES.every((table) => isTableCurrent(agent, table, health, now)))
     .map(({ hostname }) => hostname)
   const hosts = new Set(candidates)

@@ -10,6 +10,7 @@ test('only a node on which no time daemon runs or should run lacks one', async (
     ...['bare', 'disabled', 'hung', 'stopped'].map((hostname) => toAgent(hostname)),
     toAgent('rotten', { seen: NOW - HOUR }),
     toAgent('unread', {}, { unreadable: { ntp: { since: NOW, why: 'timed out' } } }),
+    toAgent('container', {}, { unseen: { ntp: ['host'] } }),
     agent('synchronized'),
   ]
   const reader = new FakeReader(agents, {
