@@ -30,7 +30,8 @@ export interface NotificationRequest {
   readonly fixedSeverity: Severity
   /** Describes how the alert has become worse, other than in severity. */
   readonly update: string | undefined
-  readonly isAcknowledged: boolean
+  /** The severity at which an operator acknowledged the alert, if one has. */
+  readonly acknowledgedSeverity: Severity | undefined
   readonly time: number
 }
 
@@ -63,13 +64,16 @@ export class AlertRouter {
    * it has become worse.
    */
   findNotification(alert: StoredAlert, request: NotificationRequest): AlertNotification | undefined {
-    const { open, faults, fixedSeverity, update, time } = request
+    const { open, faults, fixedSeverity, update, acknowledgedSeverity, time } = request
     const last = alert.notification
     const sent = last?.silenced ? undefined : last
     const isEscalation =
       sent !== undefined && getSeverityRank(alert.severity) > getSeverityRank(sent.severity)
     const isWorse = isEscalation || (sent !== undefined && update !== undefined)
-    if (open.length === 0 || (request.isAcknowledged && !isWorse)) return undefined
+    // Nobody may have been told yet, because of a silence or a filter.
+    const isWorseThan = (known: Severity) =>
+      sent ? isWorse : update !== undefined || getSeverityRank(alert.severity) > getSeverityRank(known)
+    if (open.length === 0 || (acknowledgedSeverity && !isWorseThan(acknowledgedSeverity))) return undefined
     const severity = sent && !isEscalation ? sent.severity : alert.severity
     const silenced = request.isPlanned || this.isCovered(faults, fixedSeverity)
     if (silenced && last) return undefined

@@ -259,19 +259,22 @@ function withNotification(
     isOnset || knownFlows.includes(UNNAMED_FLOWS) ? [] : filtered.filter((one) => !knownFlows.includes(one))
   const spread =
     addedFlows.length > 0 ? `now also drops ${formatNames(addedFlows, 2, 'other flow')}` : undefined
+  const { acknowledgedSeverity: earlier = alert.severity, ...unacknowledged } = alert
+  const acknowledgedSeverity = isAcknowledged(alert.id) ? earlier : undefined
   const notification = router.findNotification(alert, {
     open,
     faults,
     isPlanned: isPlannedWork(alert, members, context, fixedSeverity),
     fixedSeverity,
     update: hasSpread ? `now affects ${formatNames(affected, 3)}` : (spread ?? lasting),
-    isAcknowledged: isAcknowledged(alert.id),
+    acknowledgedSeverity,
     time: now,
   })
   const lostNodeCount = isOnset || hasSpread ? Math.max(known, endCount) : known
   return {
-    ...alert,
+    ...unacknowledged,
     lostNodeCount,
+    ...(acknowledgedSeverity && { acknowledgedSeverity }),
     ...(filtered.length > 0 && { filteredFlows: limitFlowNames([...knownFlows, ...filtered]) }),
     ...(isLasting && { recurrence: { ...recurrence!, lastingMs: LASTING_RETURN_FACTOR * lastingMs } }),
     ...(notification && { notification }),

@@ -104,6 +104,8 @@ export interface StoredAlert {
   /** Set if it was resolved because an operator accepted the state. */
   readonly isAccepted?: true
   readonly recurrence?: Recurrence
+  /** Its severity when an operator acknowledged it. */
+  readonly acknowledgedSeverity?: Severity
   /** The number of nodes with lost paths that its notifications stand for. */
   readonly lostNodeCount?: number
   /** Likewise, the flows that a packet filter drops. */

@@ -261,6 +261,21 @@ describe('notifications', () => {
       [undefined, true],
     ])
   })
+
+  test.each([
+    ['a silence', () => withSilence('hostname: leaf01', 100)],
+    ['a filter', () => withFilters('rule: {severity: ERROR}, output: [pager]')],
+  ])('an acknowledged alert that %s has held back pages only once it gets worse', async (_, getSettings) => {
+    const simulation = new Simulation().raise(disk('leaf01', { severity: 'WARNING' }))
+    simulation.settings = await getSettings()
+    const listSent = () => simulation.audiences.filter((audience) => audience !== 'silenced')
+    simulation.run(60).context = { isAcknowledged: () => true }
+    expect(simulation.run(200).alerts).toMatchObject([{ state: 'firing', severity: 'WARNING' }])
+    expect(listSent()).toEqual([])
+    simulation.failOver().unknown.clear()
+    simulation.raise(disk('leaf01')).run(60)
+    expect(listSent()).toEqual([expect.stringContaining('pager')])
+  })
 })
 
 describe('receivers', () => {
