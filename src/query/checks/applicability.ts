@@ -1,8 +1,11 @@
+import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
+import { toCheckName } from '../definitions/check-specs.ts'
+import { showsNoGaps } from '../definitions/test-applicability.ts'
 
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
 export const NOT_APPLICABLE = 'not applicable'
@@ -25,6 +28,24 @@ export function isApplicable(check: CheckDefinition, result: CheckResult, mayHav
   if (check.target === 'servers' || check.tests.length === 0 || result.hostnames.length === 0) return true
   if (check.appliesToEveryPort && mayHavePorts && !result.lacksInput) return true
   return result.tests.some(({ judged, failed, unknown }) => judged + failed + unknown > 0)
+}
+
+/** True if nothing was hidden from the tests of a check, so that an empty one had nothing to judge. */
+export function isFullyEvaluated(
+  check: CheckDefinition,
+  result: CheckResult,
+  snapshot: NetworkState,
+  notes: readonly QueryWarning[],
+): boolean {
+  // A test that `needs` no table reports no finding for a node whose rows are missing.
+  const hasAllRows =
+    check.target === 'servers' || result.hostnames.every(snapshot.createCompletenessTest(check.reads))
+  return (
+    hasAllRows &&
+    !result.lacksInput &&
+    result.undecided.length === 0 &&
+    showsNoGaps({ name: toCheckName(check.line), verdict: result.verdict, tests: result.tests, notes })
+  )
 }
 
 /** True if a check of links had nothing to evaluate, because no LLDP neighbor of these nodes has an agent. */

@@ -22,7 +22,13 @@ import {
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import type { ResultColumn } from '../definitions/column-annotations.ts'
-import { applicableSchema, isApplicable, NOT_APPLICABLE, NOTHING_TO_CHECK } from './applicability.ts'
+import {
+  applicableSchema,
+  isApplicable,
+  isFullyEvaluated,
+  NOT_APPLICABLE,
+  NOTHING_TO_CHECK,
+} from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
 import {
@@ -101,14 +107,17 @@ interface CheckReport extends PerTestReportInput {
 function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: QueryParams): QueryContent {
   const toJson = args.numbered === true ? toPerTestJson : toReportJson
   if (args.json === true) return { json: { ...warningsToJson(warnings), ...toJson(report) } }
-  if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report) }
+  if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report, warnings) }
   const lastChanged = createLastChangedColumn(report.snapshot.at)
   return {
     text: formatPerTestReport(report, (findings) => formatFindings(report.check, findings, lastChanged)),
   }
 }
 
-function formatReport({ check, result, explanation, snapshot, listed }: CheckReport): string {
+function formatReport(
+  { check, result, explanation, snapshot, listed }: CheckReport,
+  warnings: readonly QueryWarning[],
+): string {
   const { at } = snapshot
   const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
@@ -124,9 +133,11 @@ function formatReport({ check, result, explanation, snapshot, listed }: CheckRep
   if (accepted.length > 0) sections.push(`Accepted:\n${formatFindings(check, accepted, ALERT_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
   if (listed) sections.push(...formatListing(check.listing!, listed))
-  const unknownLabel = isApplicable(check, result) ? 'unknown' : NOT_APPLICABLE
+  const isUnused = !isApplicable(check, result) || isFullyEvaluated(check, result, snapshot, warnings)
   const cells = tests.map((test) =>
-    Object.values(test.verdict === 'unknown' ? { ...test, verdict: unknownLabel } : test).map(String),
+    Object.values(test.verdict === 'unknown' && isUnused ? { ...test, verdict: NOT_APPLICABLE } : test).map(
+      String,
+    ),
   )
   sections.push(formatTable(toHeaders(TEST_COLUMNS), cells))
   return sections.join('\n')

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { isEmptyTest, showsNoGaps } from '../../../src/query/definitions/test-applicability.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
@@ -112,7 +113,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
           <FindingSection query={query} list="unknownNodes" rows={data.unknownNodes} />
           <ChangeSection query={query} response={data} />
           <SinglePointSection query={query} response={data} />
-          <TestSection response={data} />
+          <TestSection name={name} response={data} />
           <FindingSection query={query} list="suppressedNodes" rows={data.suppressedNodes ?? []} />
           <FindingSection query={query} list="acceptedNodes" rows={data.acceptedNodes ?? []} />
           {around === undefined && <SuppressionForm check={name} response={data} onChange={refresh} />}
@@ -170,12 +171,10 @@ function ProbableCause({
   )
 }
 
-/** A test without items is unused if the check still has a verdict. Otherwise its data may be missing. */
-const isTestApplicable = ({ judged, failed, unknown }: TestResult, check: CheckResponse): boolean =>
-  check.applicable && (check.verdict === 'unknown' || judged + failed + unknown > 0)
-
-function TestSection({ response }: { readonly response: CheckResponse }) {
-  const { tests } = response
+function TestSection({ name, response }: { readonly name: string; readonly response: CheckResponse }) {
+  const { tests, notes = [] } = response
+  const hasNoGaps = showsNoGaps({ name, verdict: response.verdict, tests, notes })
+  const isTestApplicable = (test: TestResult) => response.applicable && !(hasNoGaps && isEmptyTest(test))
   const passed = tests.filter(({ verdict }) => verdict === 'passed')
   const failed = tests.filter(({ verdict }) => verdict === 'failed')
   const others = [...failed, ...tests.filter((test) => !passed.includes(test) && !failed.includes(test))]
@@ -183,9 +182,7 @@ function TestSection({ response }: { readonly response: CheckResponse }) {
     <ul class="tests">
       {items.map((test) => {
         const verdict =
-          test.verdict === 'skipped'
-            ? undefined
-            : toDisplayVerdict(test.verdict, isTestApplicable(test, response))
+          test.verdict === 'skipped' ? undefined : toDisplayVerdict(test.verdict, isTestApplicable(test))
         return (
           <li key={test.number}>
             <StatusBadge level={verdict ? VERDICT_LEVELS[verdict] : 'unused'}>

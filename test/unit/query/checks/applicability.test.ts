@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
+import { LINK_CHECKS, showsNoGaps } from '../../../../src/query/definitions/test-applicability.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { leafSpine, overlay } from '../trace/helpers.ts'
 
@@ -95,4 +97,35 @@ it('check all does not take unreadable LLDP for none', async () => {
   const { body, exit } = await check('all', reader, { json: true })
   expect(body).not.toContain('no-links')
   expect(exit).toBe(1)
+})
+
+it('a test without items is not applicable in text, and unknown in JSON', async () => {
+  const { body, exit } = await check('mtu', network)
+  expect(body).toMatch(/^1 +VLAN interface +not applicable +0 +0 +0$/m)
+  expect(exit).toBe(0)
+  expect(JSON.parse((await check('mtu', network, { json: true })).body).tests[1].verdict).toBe('unknown')
+})
+
+it.each([
+  ['is silent', agent('leaf03', { seen: NOW - HOUR })],
+  ['cannot read a table', agent('leaf03', {}, { unreadable: { address: { since: 1, why: 'timeout' } } })],
+])('no test is not applicable while a node %s', async (_, doubtful) => {
+  const { body } = await check('mtu', new FakeReader([...agents, doubtful], { link, lldp, ntp }))
+  expect(body).toMatch(/^6 +Subnet MTU +unknown /m)
+  expect(body).not.toContain('not applicable')
+})
+
+it('a result has gaps if items are unknown, a note doubts it, or LLDP finds no link', () => {
+  const judged = { judged: 2, failed: 1, unknown: 0 }
+  const empty = { judged: 0, failed: 0, unknown: 0 }
+  const result = { name: 'mtu', verdict: 'failed', tests: [judged, empty], notes: [{ code: 'as-of' }] }
+  expect(showsNoGaps(result)).toBe(true)
+  expect(showsNoGaps({ ...result, tests: [{ ...judged, unknown: 1 }, empty] })).toBe(false)
+  expect(showsNoGaps({ ...result, notes: [{ code: 'not-provided' }] })).toBe(false)
+  expect(showsNoGaps({ ...result, tests: [empty, judged] })).toBe(false)
+})
+
+it('the console knows which checks apply to every port', () => {
+  const names = ALL_CHECKS.filter((one) => one.appliesToEveryPort).map(({ line }) => line.name)
+  expect(names.sort()).toEqual(LINK_CHECKS.map((name) => `check-${name}`))
 })
