@@ -9,6 +9,7 @@ import { resolvePaths } from '../../base/platform/paths.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { type ParsedErrorResponse, parseErrorResponse } from '../../base/text/parse/error-response.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toObjectForm } from '../parse/object-forms.ts'
 import type { CliCommand, CommandContext } from './command.ts'
@@ -128,6 +129,7 @@ export async function runRemoteCommand(
   args: QueryArguments,
   context: CommandContext,
 ): Promise<number> {
+  if (command.messages && !args.json) return sendWithOwnMessages(command, args, context)
   if (!command.needsConfirmation || args.yes) return sendCommand(command, args, context)
   const { io } = context
   if (args.json) {
@@ -146,6 +148,31 @@ export async function runRemoteCommand(
   if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
   await io.err('Nothing was changed.\n')
   return EXIT_STATUS.negative
+}
+
+const selectSentence = (
+  { messages }: RemoteCommand,
+  { code, facts, sentence }: ParsedErrorResponse,
+): string => messages?.[code]?.(facts) ?? sentence
+
+/** Requests the results as JSON Lines, because only their codes identify them, and prints them as text. */
+async function sendWithOwnMessages(
+  command: RemoteCommand,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<number> {
+  const { io } = context
+  const chunks: Buffer[] = []
+  const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
+  const request = (requestArgs: QueryArguments) => command.request({ ...requestArgs, json: true })
+  const status = await sendCommand({ ...command, request }, args, { ...context, io: { ...io, out } })
+  for (const line of Buffer.concat(chunks).toString().split('\n')) {
+    const result = parseJsonObject(line) as Partial<ParsedErrorResponse> | undefined
+    const { code, facts = {}, sentence } = result ?? {}
+    // The last line holds only the exit status.
+    if (code && sentence) await io.out(`${selectSentence(command, { code, facts, sentence })}\n`)
+  }
+  return status
 }
 
 async function sendCommand(
@@ -190,7 +217,8 @@ async function sendCommand(
     }
     if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
       const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
-      return printCommandError(io, args, { ...apiError, sentence: ensurePeriod(apiError.sentence) }, exit)
+      const sentence = ensurePeriod(selectSentence(command, apiError))
+      return printCommandError(io, args, { ...apiError, sentence }, exit)
     }
     failures.push({ target, reason: apiError.sentence, notRunning: false })
   }

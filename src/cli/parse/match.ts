@@ -31,6 +31,7 @@ import {
   mayContainSecret,
 } from './secret-words.ts'
 import { measureCommandEditDistance, selectByWord, suggestOmittedWords, suggestWord } from './suggest.ts'
+import { namesThreshold, THRESHOLD_MESSAGES, toThresholdUsage } from './threshold-wording.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
 type Commands = readonly CliCommand[]
@@ -73,7 +74,15 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
     found ??
     diagnoseHabit(commands, words) ??
     diagnoseReading(commands, words)
-  return 'problem' in fallback && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : fallback
+  if ('problem' in fallback && mayContainSecret(words)) return diagnoseWithoutQuoting(commands, words)
+  return namesThreshold(words) ? withThresholdWording(fallback) : fallback
+}
+
+function withThresholdWording(found: CommandMatch): CommandMatch {
+  if ('problem' in found) return { ...found, usage: found.usage.map(toThresholdUsage) }
+  const { command, args } = found
+  if (command.handledBy !== 'cts-auth' || args.json) return found
+  return { command: { ...command, messages: THRESHOLD_MESSAGES }, args }
 }
 
 function matchObjectForm(commands: Commands, words: Words): CommandMatch | undefined {

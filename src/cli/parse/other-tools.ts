@@ -93,10 +93,14 @@ const ACTIONS: readonly Equivalent[] = [
     'find the node and interface that have an IP or MAC address',
     'resolve <addresses>',
   ],
-  [/^(unmute|unsnooze|silence (expire|del(ete)?))/, 'end a silence', 'unsilence <hostname>'],
+  [
+    /^(unmute|unsnooze|silence (expire|del(ete)?)|del(ete)? silences?$)/,
+    'end a silence',
+    'unsilence <hostname>',
+  ],
   [/^silence (list|query|show)/, 'list the silences', 'show silences'],
   [
-    /^(mute|snooze|suppress|downtime|maintenance|silence add)/,
+    /^(mute|snooze|suppress|downtime|maintenance|silence add|(add|create) silences?$)/,
     'silence the notifications about a node',
     'silence <hostname> for <span>',
   ],

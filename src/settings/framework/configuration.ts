@@ -94,6 +94,15 @@ export function formatApplyResult({ dryRun, changes, sources, warnings }: ApplyR
   return `${lines.join('\n')}\n`
 }
 
+/** Formats the result of `netq del channel` or `netq del profile` like that of the other `del` commands. */
+export function formatDeleteResult(result: ApplyResult): string {
+  const { dryRun, changes, warnings } = result
+  const [change] = changes
+  if (dryRun || changes.length !== 1 || change?.action !== 'delete') return formatApplyResult(result)
+  const outcome = `Deleted ${change.section.replace(/s$/, '')} ${formatValue(change.name)}.`
+  return `${[outcome, ...warnings].join('\n')}\n`
+}
+
 /** Marks text of several lines. */
 export const PEM_MEDIA_TYPE = 'application/x-pem-file'
 

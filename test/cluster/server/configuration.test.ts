@@ -56,7 +56,7 @@ it('applies all of a file through a replica, or nothing', async () => {
   expect((await netq('ts01', 'show thresholds')).out).toContain('busy')
   expect((await netq('ts01', 'add labels leaf03 role=leaf')).status).toBe(0)
   expect((await netq('ts01', 'add channel pagerduty duty api-integration-key sesame')).status).toBe(0)
-  expect((await netq('ts01', 'del channel duty')).out).toContain('- channels duty')
+  expect((await netq('ts01', 'del channel duty')).out).toContain('Deleted channel duty.')
 })
 
 it('writes through REST only with the new scope, and audits it without secrets', async () => {

@@ -12,7 +12,12 @@ import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { openLocalStore, replyFromLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireTokenScope, runTokenChange } from '../../../cluster/api/core/token-change.ts'
 import { readAgentHosts } from '../../../store/settings/devices.ts'
-import { type ApplyRequest, type ApplyResult, formatApplyResult } from '../configuration.ts'
+import {
+  type ApplyRequest,
+  type ApplyResult,
+  formatApplyResult,
+  formatDeleteResult,
+} from '../configuration.ts'
 import { applyConfigurationRoute, configurationByTokenRoute, exportConfigurationRoute } from '../routes.ts'
 import { editSection } from './edit-loop.ts'
 import type { SettingsDeps } from './named-settings.ts'
@@ -57,7 +62,8 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
   serveRoute(server, applyConfigurationRoute, async (call, reply) => {
     const { body, input, raw } = call
     const result = await apply(input, deps.resolveUser(raw), getAuditActor(call), true)
-    return body.json ? result : reply.type('text/plain').send(formatApplyResult(result))
+    const format = input.do === 'delete' ? formatDeleteResult : formatApplyResult
+    return body.json ? result : reply.type('text/plain').send(format(result))
   })
   serveRoute(server, configurationByTokenRoute, async ({ input }) => {
     const { request, schema, ...caller } = input

@@ -24,6 +24,21 @@ const netq = (line: string) => store.netq(line)
 const readStored = () => readNamedRecords(store.handle, thresholdSetting)
 const show = async (name: string) => JSON.parse((await netq(`show tca tca_id ${name} json`)).out).tca[0]
 
+test('the replies say threshold to a user who has typed that', async () => {
+  const { out } = await netq(`add threshold event_id ${CPU} tca_name cpu threshold 90 channel noc`)
+  expect(out).toMatch(/^Saved threshold rule cpu\.\ncpu notifies noc/)
+  expect(await netq('del threshold cpu')).toEqual({
+    status: 0,
+    out: 'Deleted threshold rule cpu.\n',
+    err: '',
+  })
+  expect(await netq('del threshold cpu')).toEqual({
+    status: 1,
+    out: '',
+    err: 'Unknown threshold rule cpu. Nothing was changed. To list the rules: netq show threshold\n',
+  })
+})
+
 test('a rule is added, shown, changed and deleted with the replies of NetQ', async () => {
   const agent = await store.addAgent('leaf01')
   await agent.send('resources', Date.now(), { cpuPercent: 5, disks: [], services: [] })

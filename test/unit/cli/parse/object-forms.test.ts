@@ -71,6 +71,10 @@ it.each([
   ['get routes', 'show ip routes'],
   ['add label leaf01', '`add label leaf01` is incomplete'],
   ['del server', 'netq config ts del server'],
+  ['add silence', 'netq silence <hostname> for <span>'],
+  ['del silence', 'netq unsilence <hostname>'],
+  ['add threshold', 'netq add threshold event_id <event-id>'],
+  ['add tca', 'netq add tca event_id <event-id>'],
   ['create credential a snmp-v9 sesame', 'The words are not repeated'],
 ])('%s leads to: %s', (line, hint) => {
   expect(formatUsageProblem(find(line))).toContain(hint)
