@@ -86,18 +86,19 @@ function createAddressHistoryHandler(
       ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
       ...items.toReversed().map(toSighting),
     ])
+    const isIpv6 = String(params.args.ip).includes(':')
     const resultTable = {
       name: spec.name,
       count: timeline.length,
       isTruncated,
       headers: toHeaders(TIMELINE_COLUMNS),
-      cells: () => timeline.map((entry) => [formatAge(now - entry.time), describeAddressEvent(entry)]),
+      cells: () =>
+        timeline.map((entry) => [formatAge(now - entry.time), describeAddressEvent(entry, isIpv6)]),
       records: () =>
-        timeline.map((entry) => ({
-          ...entry,
-          time: entry.time / 1000,
-          sentence: describeAddressEvent(entry),
-        })),
+        timeline.map((entry) => {
+          const { isNeighborEntry: _, ...fields } = entry
+          return { ...fields, time: entry.time / 1000, sentence: describeAddressEvent(entry, isIpv6) }
+        }),
     }
     return renderResultTable(resultTable, params, warnings)
   })

@@ -37,6 +37,8 @@ export interface AddressEvent {
   readonly vlan: number | null
   readonly from: string | null
   readonly to: string | null
+  /** Set if the event is about a node's ARP or ND entry for the address, and not about its owner. */
+  readonly isNeighborEntry?: true
 }
 
 /** A departure and an arrival within this window count as one move. */
@@ -89,7 +91,9 @@ function toTimelineEntry(sighting: AddressLocationChange): AddressEvent | undefi
     location
       ? `${hostname} ${location.interface}${location.mac === undefined ? '' : ` (${location.mac})`}`
       : null
-  return action && { time, hostname, what: action, vlan, from: formatLocation(from), to: formatLocation(to) }
+  if (!action) return undefined
+  const event = { time, hostname, what: action, vlan, from: formatLocation(from), to: formatLocation(to) }
+  return (to ?? from)?.mac === undefined ? event : { ...event, isNeighborEntry: true }
 }
 
 function classifyTransition(from?: AddressLocation, to?: AddressLocation): AddressEvent['what'] | undefined {
@@ -100,7 +104,9 @@ function classifyTransition(from?: AddressLocation, to?: AddressLocation): Addre
   return from.mac === to.mac ? undefined : 'changed'
 }
 
-export function describeAddressEvent({ what: action, vlan, from, to }: AddressEvent): string {
+export function describeAddressEvent(event: AddressEvent, isIpv6: boolean): string {
+  const { what: action, vlan, from, to, isNeighborEntry } = event
+  const subject = isNeighborEntry ? `${isIpv6 ? 'ND' : 'ARP'} entry ` : ''
   const locationText = {
     was: `on ${to}`,
     configured: `on ${to}`,
@@ -110,5 +116,5 @@ export function describeAddressEvent({ what: action, vlan, from, to }: AddressEv
     moved: `from ${from} to ${to}`,
     changed: `from ${from} to ${to}`,
   }
-  return `${action} ${locationText[action]}${vlan === null ? '' : `, VLAN ${vlan}`}`
+  return `${subject}${action} ${locationText[action]}${vlan === null ? '' : `, VLAN ${vlan}`}`
 }

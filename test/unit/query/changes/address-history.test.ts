@@ -89,7 +89,7 @@ it('shows the location of an address that never moved', async () => {
     '1d:0h:0m:0s  was on leaf01 swp1, VLAN 10',
   ])
   expect(await readTimeline(history, 'address-history', { ip: '10.1.10.11' })).toEqual([
-    '1d:0h:0m:0s  was on leaf01 vlan10 (00:02:00:00:00:11)',
+    '1d:0h:0m:0s  ARP entry was on leaf01 vlan10 (00:02:00:00:00:11)',
     '1d:0h:0m:0s  was on server01 eth1',
   ])
 })
@@ -118,8 +118,8 @@ it('tracks an IP address that is configured on a node and resolves to two MAC ad
   history.add(NOW - 6 * HOUR, 'server01', { address: '10.1.10.11/24 eth1' })
   expect(await readTimeline(history, 'address-history', { ip: '10.1.10.11' })).toEqual([
     '9h:0m:0s  configured on server01 eth1',
-    '8h:0m:0s  learned on leaf01 vlan10 (00:02:00:00:00:11)',
-    '7h:0m:0s  changed from leaf01 vlan10 (00:02:00:00:00:11) to leaf01 vlan10 (00:02:00:00:00:12)',
+    '8h:0m:0s  ARP entry learned on leaf01 vlan10 (00:02:00:00:00:11)',
+    '7h:0m:0s  ARP entry changed from leaf01 vlan10 (00:02:00:00:00:11) to leaf01 vlan10 (00:02:00:00:00:12)',
     '6h:0m:0s  removed from server01 eth1',
   ])
   const { body } = await history.query({
