@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { engineConflictSchema, formatEngineConflict } from '../../cluster/definitions/engine.ts'
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
+import { joinWithAnd } from '../text/format/short-list.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
@@ -106,7 +107,7 @@ export const controllerReasons = defineCatalog({
   strangers: defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `restarting Sentinel: it still tracks removed ${f.servers.length === 1 ? 'server' : 'servers'} ${f.servers.join(' and ')}`,
+      `restarting Sentinel: it still tracks removed ${f.servers.length === 1 ? 'server' : 'servers'} ${joinWithAnd(f.servers)}`,
   ),
   'stopped-replica': serverMessage((f) => `Redis is not running; starting it as a replica of ${f.server}`),
   'copy-damaged': serverMessage(
@@ -155,7 +156,7 @@ export const controllerReasons = defineCatalog({
   ),
   'replacing-here': defineMessage(
     { ...server, seenBy: nameListSchema },
-    (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
+    (f) => `the master ${f.server} is unreachable from ${joinWithAnd(f.seenBy)}; starting a failover`,
   ),
   promoted: serverMessage((f) => `${f.server} has been promoted to master`),
 
@@ -254,7 +255,7 @@ export const controllerReasons = defineCatalog({
   'sentinel-knows': defineMessage(
     { ...server, sentinels: numberFactSchema, replicas: numberFactSchema, strangers: nameListSchema },
     (f) =>
-      `the Sentinel on ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and still tracks ${f.strangers.join(' and ')} (removed)` : ''}`,
+      `the Sentinel on ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and still tracks ${joinWithAnd(f.strangers)} (removed)` : ''}`,
   ),
   'sentinel-quorum': serverMessage((f) => `the Sentinel on ${f.server} has no quorum yet`),
 
@@ -266,7 +267,7 @@ export const controllerReasons = defineCatalog({
   // Rotation of the cluster key.
   'key-creating': defineMessage({ exposedTo: nameListSchema }, (f) =>
     f.exposedTo.length > 0
-      ? `generated a new cluster key, because the former ${f.exposedTo.join(' and ')} may know the old one`
+      ? `generated a new cluster key, because the former ${joinWithAnd(f.exposedTo)} may know the old one`
       : 'generated a new cluster key, as requested',
   ),
   'key-fetching': serverMessage((f) => `fetched a newer cluster key from ${f.server}`),
@@ -280,7 +281,7 @@ export const controllerReasons = defineCatalog({
   ),
   'key-removed-servers': defineMessage(
     { ...server, removedServers: nameListSchema },
-    (f) => `waiting for the Sentinel on ${f.server} to forget ${f.removedServers.join(' and ')}`,
+    (f) => `waiting for the Sentinel on ${f.server} to forget ${joinWithAnd(f.removedServers)}`,
   ),
   'key-unhealthy': serverMessage((f) => `waiting for Redis and Sentinel on ${f.server} to be healthy`),
   'key-step-failed': defineMessage(
@@ -304,7 +305,7 @@ export const controllerReasons = defineCatalog({
   ),
   'waiting-for-aside': defineMessage(
     { servers: nameListSchema },
-    (f) => `waiting for ${f.servers.join(' and ')} to archive the current data`,
+    (f) => `waiting for ${joinWithAnd(f.servers)} to archive the current data`,
   ),
   'putting-aside': fixedMessage('archiving the current data before restoring a backup'),
   swapping: defineMessage({ name: safeTextSchema }, (f) => `replacing the current data with ${f.name}`),

@@ -2,6 +2,7 @@ import { engineConflictSchema, formatEngineConflict } from '../../cluster/defini
 import { deviceSteps } from '../../settings/devices/progress-steps.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
+import { joinWithAnd } from '../text/format/short-list.ts'
 import { formatSiUnits } from '../text/format/units.ts'
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
@@ -26,7 +27,6 @@ const seconds = optionalField(numberFactSchema)
 /** The suffix of a waiting message, which is repeated every few seconds. */
 const elapsed = (f: { readonly seconds?: number | undefined }) =>
   f.seconds === undefined ? '' : ` (${f.seconds} s so far)`
-const joinAnd = (servers: readonly string[]) => servers.join(' and ')
 /** The first few hostnames, and the number of hosts omitted. */
 const hosts = { hosts: textListSchema, more: numberFactSchema }
 interface HostSample {
@@ -102,12 +102,12 @@ export const progressSteps = defineCatalog({
     (f) => `\nPaste this line on ${f.server}:\n${f.line}`,
   ),
   'no-join-lines': fixedMessage(
-    'This server lacks netq-downloads in its version, so it cannot install the other servers. Install netq on them by hand. The command below is netq config ts add server, with the same addresses.',
+    'This server lacks netq-downloads in its version, so it cannot install the other servers. Install netq on them by hand, and use this command there, followed by the same addresses: netq config ts add server',
   ),
   'run-on-others': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `Now run the same command on ${joinAnd(f.servers)}, in any order. You do not need to wait between servers.`,
+      `Now run the same command on ${joinWithAnd(f.servers)}, in any order. You do not need to wait between servers.`,
   ),
   forming: defineMessage(
     { servers: numberFactSchema },
@@ -121,7 +121,7 @@ export const progressSteps = defineCatalog({
   copies: serverMessage((f) => `  ${f.server} is syncing`),
   'ha-on': defineMessage(
     { master: safeNameSchema, replicas: nameListSchema },
-    (f) => `HA mode is on: ${f.master} is the master, ${joinAnd(f.replicas)} are its replicas.`,
+    (f) => `HA mode is on: ${f.master} is the master, ${joinWithAnd(f.replicas)} are its replicas.`,
   ),
   'replication-unencrypted': fixedMessage(
     'Replication between the servers is not encrypted, because ports 6379 and 26379 accept clear text. To require TLS, run: netq config ts harden',
@@ -139,7 +139,8 @@ export const progressSteps = defineCatalog({
   ),
   'ha-to-be-on': defineMessage(
     { master: safeNameSchema, replicas: nameListSchema },
-    (f) => `HA would be turned on with ${f.master} as the master and ${joinAnd(f.replicas)} as its replicas.`,
+    (f) =>
+      `HA would be turned on with ${f.master} as the master and ${joinWithAnd(f.replicas)} as its replicas.`,
   ),
   'master-to-be': defineMessage(
     { from: optionalField(safeNameSchema), to: safeNameSchema, lagSeconds: optionalField(numberFactSchema) },
@@ -162,12 +163,12 @@ export const progressSteps = defineCatalog({
   'change-lost': fixedMessage('This server is no longer a cluster member: another change was applied first.'),
   agreed: defineMessage(
     { master: safeNameSchema, replicas: nameListSchema },
-    (f) => `${f.master} is the master, ${joinAnd(f.replicas)} are its replicas; all three agree.`,
+    (f) => `${f.master} is the master, ${joinWithAnd(f.replicas)} are its replicas; all three agree.`,
   ),
   'agreed-but': defineMessage(
     { master: safeNameSchema, replicas: nameListSchema, absent: nameListSchema },
     (f) =>
-      `${f.master} is the master, ${joinAnd(f.replicas)} is its replica, and both agree. ${joinAnd(f.absent)} is unreachable and will apply the change when it returns.`,
+      `${f.master} is the master, ${joinWithAnd(f.replicas)} is its replica, and both agree. ${joinWithAnd(f.absent)} is unreachable and will apply the change when it returns.`,
   ),
   incomplete: unfinished('The change is not complete yet'),
 
@@ -245,7 +246,7 @@ export const progressSteps = defineCatalog({
   'certificate-believed': serverMessage((f) => `The new certificate of ${f.server} is now trusted.`),
   'believed-there': defineMessage(
     { ...server, on: nameListSchema },
-    (f) => `It is also trusted on ${joinAnd(f.on)}.`,
+    (f) => `It is also trusted on ${joinWithAnd(f.on)}.`,
   ),
   'untold-there': defineMessage(
     { on: safeNameSchema, problem: safeTextSchema },
@@ -300,7 +301,7 @@ export const progressSteps = defineCatalog({
   'become-single': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `${joinAnd(f.servers)} become empty standalone servers; their data is archived in /var/lib/cts/archive.`,
+      `${joinWithAnd(f.servers)} become empty standalone servers; their data is archived in /var/lib/cts/archive.`,
   ),
   'learns-later': serverMessage(
     (f) => `${f.server} is unreachable and will apply the change when it returns.`,
@@ -314,7 +315,7 @@ export const progressSteps = defineCatalog({
   'nothing-waits': fixedMessage('No change is pending on the reachable servers. Nothing was changed.'),
   'asked-there-unknown': defineMessage(
     { servers: nameListSchema },
-    (f) => `Cannot reach ${joinAnd(f.servers)}, where a change may be pending.`,
+    (f) => `Cannot reach ${joinWithAnd(f.servers)}, where a change may be pending.`,
   ),
   'not-taken-back': defineMessage(
     { problem: safeTextSchema },
@@ -431,7 +432,7 @@ export const progressSteps = defineCatalog({
   'several-masters': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `${joinAnd(f.servers)} both claim to be the master; the stale one will demote itself. Nothing was changed. Check again in a few seconds.`,
+      `${joinWithAnd(f.servers)} both claim to be the master; the stale one will demote itself. Nothing was changed. Check again in a few seconds.`,
   ),
   leaderless: fixedMessage(
     'The cluster has no master. The server with the newest data is elected automatically once two servers are up. Nothing was changed.',
@@ -576,7 +577,7 @@ export const progressSteps = defineCatalog({
   ),
   'restored-later': defineMessage(
     { servers: nameListSchema },
-    (f) => `${joinAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
+    (f) => `${joinWithAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
   ),
   'read-access-weaker': defineMessage(
     { saved: safeNameSchema, current: safeNameSchema },
@@ -642,7 +643,7 @@ export const progressSteps = defineCatalog({
   'servers-without-logins': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `Left out: set store-access enrolled, until ${f.servers.join(' and ')} can be reached and run netq 0.3.0.`,
+      `Left out: set store-access enrolled, until ${joinWithAnd(f.servers)} can be reached and run netq 0.3.0.`,
   ),
   'store-access-still-open': fixedMessage(
     'Store access is STILL OPEN: anyone with the key prefix can read and change telemetry. When that step is possible, run again: netq config ts harden',

@@ -326,7 +326,7 @@ export const queryWarnings = defineCatalog({
       const rows = f.hosts.some(({ read }) => read)
         ? 'Rows marked ? are stale, and newer rows are missing.'
         : 'Rows are missing, and any rows marked ? are stale.'
-      return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${f.why}. ${rows}`
+      return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${stripPeriod(f.why)}. ${rows}`
     },
   ),
   'more-unreadable': defineMessage(
@@ -615,7 +615,7 @@ export const queryWarnings = defineCatalog({
   'samples-missing': defineMessage(
     hostSample({}),
     (f) =>
-      `INCOMPLETE: no sample from ${formatHostnames(f)}. An agent needs up to a minute after it starts, and a master of this release. Its log reports a source that it cannot read.`,
+      `INCOMPLETE: no sample from ${formatHostnames(f)}. An agent sends its first sample within a minute of starting. If none arrives, look in its log for a source that it cannot read, and check that the master runs this release.`,
   ),
   'samples-not-provided': defineMessage(
     hostSample({}),

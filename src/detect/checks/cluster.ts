@@ -144,11 +144,16 @@ function createServerTest(
     createEvaluator: (snapshot) => (address) => {
       const server = snapshot.servers!.servers.find((candidate) => candidate.server === address)!
       const problems = isRedisUnresponsive(server.status)
-        ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
+        ? [{ unknown: describeUnresponsive(server) }]
         : findProblems(server, snapshot.servers!, snapshot.at, snapshot)
       return { checked: 1, findings: problems.map((problem) => toFinding(problem)) }
     },
   }
+}
+
+function describeUnresponsive({ status }: Server): string {
+  const text = serverStatuses.format(status)
+  return status.code === 'unreachable' ? `server is ${text}` : `server is not responding: ${text}`
 }
 
 const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))}%`

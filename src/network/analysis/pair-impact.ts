@@ -12,7 +12,10 @@ export const OUTCOMES = {
   'no-cabling': { result: 'cut', reason: 'no cabling is left' },
   'no-path': { result: 'cut', reason: 'no forwarding path is left' },
   'no-next-hop': { result: 'reconvergence', reason: 'no installed path is left' },
-  withdrawal: { result: 'reconvergence', reason: 'some flows are lost until the failed path is withdrawn' },
+  withdrawal: {
+    result: 'reconvergence',
+    reason: 'part of the traffic is lost until the failed path is withdrawn',
+  },
   'doubtful-path': { result: 'unknown', reason: 'the remaining path drops packets, or cannot be traced' },
 } as const
 export type PairCode = keyof typeof OUTCOMES

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { numberFactSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
+import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatLimitScope, formatLimitUnit, type LimitName, limitNames, toLimitCliName } from './schema.ts'
 
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
@@ -18,11 +19,18 @@ export const limitErrors = withHttpStatus(400, {
   'bad-limit': fixedMessage('A limit must be an integer from 1 to 1000000000. Nothing was changed.'),
 })
 
+/** `netq add retention` sets the history's limits without naming them. */
+function describeAmount(name: LimitName, amount: number): string {
+  if (name === 'past-days') return `the history retention to ${pluralize(amount, 'day')}`
+  if (name === 'past-gigabytes') return `the history retention to ${amount} GB`
+  return `the limit ${toLimitCliName(name)} to ${amount}${formatLimitUnit(name)}`
+}
+
 export const limitResults = {
   'limit-set': defineMessage(
     { limit, amount: numberFactSchema, table: z.exactOptional(safeTextSchema) },
     (f) =>
-      `Set the limit ${toLimitCliName(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
+      `Set ${describeAmount(f.limit, f.amount)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
   ),
   'limit-of-all': defineMessage(
     { limit, table: safeTextSchema },

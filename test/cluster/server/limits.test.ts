@@ -39,14 +39,14 @@ test('a limit set on one server applies on all, and is shown with its default', 
   )
   expect(await run('ts01', 'config ts set limit rows 0')).toMatchObject({ status: 3 })
   expect((await run('ts02', 'config ts set limit past-days 7 route')).out).toBe(
-    'Set the limit history-days to 7 for table route.\n',
+    'Set the history retention to 7 days for table route.\n',
   )
   expect((await run('ts01', 'config ts show limits')).out).toMatch(/^history-days +7 +route +30 *$/m)
   expect((await run('ts03', 'config ts add retention route 9d')).out).toBe(
-    'Set the limit history-days to 9 for table route.\n',
+    'Set the history retention to 9 days for table route.\n',
   )
   expect((await run('ts03', 'config ts add retention all 20GB')).out).toBe(
-    'Set the limit history-gigabytes to 20 cluster-wide.\n',
+    'Set the history retention to 20 GB cluster-wide.\n',
   )
   expect((await run('ts03', 'config ts add retention all 9h')).err).toContain(
     'a whole number of days or gigabytes',

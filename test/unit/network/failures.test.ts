@@ -101,6 +101,7 @@ describe.each([
   it('needs reconvergence for an uplink, because the other leaf keeps hashing to its spine', async () => {
     const { result, pairs, impact } = await showImpact(create(), 'leaf01 swp51')
     expect([result, impact[0].code]).toEqual(['reconvergence', 'withdrawal'])
+    expect(impact[0].reason).toBe('part of the traffic is lost until the failed path is withdrawn')
     expect(pairs).toContainEqual(expect.objectContaining({ from: 'server01', to: 'server02', result }))
   })
 

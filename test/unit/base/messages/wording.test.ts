@@ -1,4 +1,4 @@
-import { it } from 'vitest'
+import { expect, it } from 'vitest'
 import { changeBlockers, waitReasons } from '../../../../src/base/messages/change-blockers.ts'
 import { commandResults } from '../../../../src/base/messages/command-results.ts'
 import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
@@ -30,3 +30,9 @@ const CATALOGS = {
 it.each(Object.entries(CATALOGS))('the %s catalog matches its wording snapshot', (name, catalog) =>
   expectCatalogWording(catalog, `wording/${name}.txt`),
 )
+
+it('adds no period to a reason that was truncated', () => {
+  const hosts = [{ hostname: 'leaf01', seconds: 5, read: true }]
+  const warning = queryWarnings.create('unreadable', { table: 'bgp', why: 'No such file...', hosts, more: 0 })
+  expect(queryWarnings.format(warning)).toContain(': No such file... Rows')
+})

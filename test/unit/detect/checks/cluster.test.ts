@@ -119,11 +119,7 @@ it.each<[string, Partial<Server>, string]>([
 })
 
 it.each<[string, Partial<Server>, string]>([
-  [
-    'is unreachable',
-    { status: serverStatuses.create('unreachable') },
-    'server is not responding: unreachable',
-  ],
+  ['is unreachable', { status: serverStatuses.create('unreachable') }, 'server is unreachable'],
   ['reports no backup status', { backups: undefined as never }, 'backup status not reported yet'],
   ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'first backup has not run yet'],
 ])('reports a server that %s as unknown', async (_, changed, reason) => {
