@@ -1,4 +1,3 @@
-import { readThreadCpuMs } from '../../base/platform/thread-cpu.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
@@ -63,7 +62,10 @@ export interface MonitorClock {
 
 const THREAD_CLOCK: MonitorClock = {
   now: () => performance.now(),
-  cost: (withWaits) => readThreadCpuMs() + (withWaits ? performance.eventLoopUtilization().idle : 0),
+  cost(withWaits) {
+    const { user, system } = process.threadCpuUsage()
+    return (user + system) / 1000 + (withWaits ? performance.eventLoopUtilization().idle : 0)
+  },
 }
 
 interface MonitoredTest {
