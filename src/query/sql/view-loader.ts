@@ -8,7 +8,7 @@ import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/
 import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { listAgentLabels } from '../../settings/labels/node-labels.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
-import { parseStoredRow } from '../../store/read/stored-row.ts'
+import { createCachedRowParser } from '../../store/read/stored-row.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
@@ -236,21 +236,6 @@ function createRowProjector(fields: readonly string[]): (stored: StoredRow) => u
     return ({ row }: StoredRow) => row[field] ?? null
   })
   return (stored) => values.map((value) => value(stored))
-}
-
-/**
- * Caches parsed rows by their text, because a flapping object repeats the same rows. A cached row has the
- * timestamps of its first occurrence, so callers must use those of the change.
- */
-function createCachedRowParser(): typeof parseStoredRow {
-  const cache = new Map<string, StoredRow | undefined>()
-  return (hostname, stored) => {
-    const cached = cache.get(stored.row)
-    if (cached || cache.has(stored.row)) return cached
-    const parsed = parseStoredRow(hostname, stored)
-    cache.set(stored.row, parsed)
-    return parsed
-  }
 }
 
 type Change = NonNullable<ReturnType<typeof parseTransition>>

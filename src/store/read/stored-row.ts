@@ -14,6 +14,16 @@ export function parseStoredRow(
   return row && { hostname, serverTime: taken, agentTime: changed, row }
 }
 
+/** Creates a parser whose results share the row of equal texts, because a flapping object repeats a few. */
+export function createCachedRowParser(): typeof parseStoredRow {
+  const rowByText = new Map<string, Row | undefined>()
+  const parse = (json: string) => {
+    if (!rowByText.has(json)) rowByText.set(json, parseRow(json))
+    return rowByText.get(json)
+  }
+  return (hostname, stored) => parseStoredRow(hostname, stored, parse)
+}
+
 /** Returns undefined if the row is malformed. */
 export function parseRow(json: string): Row | undefined {
   const row = parseUntrustedObject(json)

@@ -6,6 +6,7 @@ import {
 } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../../history/read/parsed-change.ts'
+import { createCachedRowParser } from '../../../store/read/stored-row.ts'
 import { queryableTables } from '../../../tables/index.ts'
 import { neighborStateTable } from '../../../tables/l3/neighbor.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
@@ -48,11 +49,12 @@ export async function readCandidateRows(
   let isComplete = true
   const isInTime = await forEachHost(hosts, deadline, (host) => {
     const firstSeen = file.agents.readFirstSeen(host) ?? from
+    const parseRow = createCachedRowParser()
     const parse = (transition: RowTransition) =>
       transition.isDecommission ||
       (transition.before === undefined && transition.at < firstSeen + FIRST_SYNC_MS)
         ? undefined
-        : parseTransition(transition)
+        : parseTransition(transition, parseRow)
     const keysByTable = new Map<string, Set<string>>()
     const counts = new Map<string, number>()
     forEachTransition(file, host, tables, scanned, (transition) => {
