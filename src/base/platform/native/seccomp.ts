@@ -4,7 +4,11 @@ import { loadKoffi, loadLibc } from './ffi.ts'
 /** From asm-generic/resource.h; identical on x86-64 and arm64. */
 const RLIMITS = { cpu: 0, memory: 2, core: 4 }
 
-/** AUDIT_ARCH, and the syscalls (asm/unistd.h) needed to compute and to use open descriptors. */
+/**
+ * AUDIT_ARCH, and the syscalls (asm/unistd.h) needed to compute and to use open descriptors. On a busy
+ * machine, one of Node's threads may first run after the filter is installed. glibc then registers it with
+ * set_robust_list and rseq, and aborts the process if rseq fails.
+ */
 const SYSCALL_TABLES = {
   x64: {
     architecture: 0xc000003e,
@@ -13,9 +17,10 @@ const SYSCALL_TABLES = {
     // read write close fstat mmap mprotect munmap brk rt_sigaction rt_sigprocmask rt_sigreturn readv writev
     // sched_yield mremap madvise nanosleep getpid exit getrusage sigaltstack gettid futex restart_syscall
     // clock_gettime clock_nanosleep exit_group epoll_wait epoll_ctl epoll_pwait getrandom
+    // set_robust_list rseq
     allowed: [
       ...[0, 1, 3, 5, 9, 10, 11, 12, 13, 14, 15, 19, 20, 24, 25, 28, 35, 39, 60, 98, 131, 186, 202, 219],
-      ...[228, 230, 231, 232, 233, 281, 318],
+      ...[228, 230, 231, 232, 233, 281, 318, 273, 334],
     ],
   },
   arm64: {
@@ -25,7 +30,7 @@ const SYSCALL_TABLES = {
     // The x64 list without epoll_wait, which arm64 lacks.
     allowed: [
       ...[63, 64, 57, 80, 222, 226, 215, 214, 134, 135, 139, 65, 66, 124, 216, 233, 101, 172, 93, 165],
-      ...[132, 178, 98, 128, 113, 115, 94, 21, 22, 278],
+      ...[132, 178, 98, 128, 113, 115, 94, 21, 22, 278, 99, 293],
     ],
   },
 }
