@@ -297,6 +297,9 @@ it('shows the master through a failover, and marks the status stale when the ser
   const { page, errors } = await consoles.openLoggedIn(watched)
   const { page: thirdPage } = await consoles.openLoggedIn(third)
   const { page: failedPage } = await consoles.openLoggedIn(master)
+  // The failover history shows the same error if it has not loaded yet.
+  const waitForStatusError = (current: typeof page, message: string) =>
+    current.getByRole('alert').getByText(message).waitFor()
   const lines = (...entries: (readonly [LabServer, string])[]) =>
     entries.map(([{ address }, body]) => `${address} ${body}`).sort()
   for (const current of [page, thirdPage, failedPage])
@@ -324,15 +327,15 @@ it('shows the master through a failover, and marks the status stale when the ser
     expect((await readServerCards(failedPage)).join()).not.toMatch(/\d master/)
     return true
   })
-  await failedPage.getByText(`${master.address}:${CONSOLE_PORT} is not responding.`).waitFor()
+  await waitForStatusError(failedPage, `${master.address}:${CONSOLE_PORT} is not responding.`)
   await page.locator('.changes li').first().getByText('failover: the master was lost').waitFor()
   await page.getByText('2/3 (2 required)').waitFor()
 
   await watched.services.kill('cts-auth')
   await page.getByText(/^Status unknown for /).waitFor()
-  await page.getByText('cts-auth is not running on this server; try another server.').waitFor()
+  await waitForStatusError(page, 'cts-auth is not running on this server; try another server.')
   await watched.services.kill('netq-gui')
-  await page.getByText(`${watched.address}:${CONSOLE_PORT} is not responding.`).waitFor()
+  await waitForStatusError(page, `${watched.address}:${CONSOLE_PORT} is not responding.`)
   expect((await readServerCards(page)).join()).toMatch(/was master/)
   expect((await readServerCards(page)).join()).not.toMatch(/\d master/)
   expect(await page.getByRole('link', { name: third.address }).getAttribute('href')).toBe(
