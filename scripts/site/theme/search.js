@@ -31,6 +31,7 @@ const SYNONYMS = new Map(
  */
 const MAIN_SECTIONS = new Map(
   Object.entries({
+    host: '/first-network#3-add-a-host-or-a-switch',
     install: '/install#install-a-telemetry-server',
     ubuntu: '/install#requirements',
     acls: '/trace#packet-filters-and-nat',
