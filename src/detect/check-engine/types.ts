@@ -29,7 +29,10 @@ export interface TestFinding {
   readonly isHarmless?: true
   /** Set on an unknown item that waits for the next poll of a device. The monitor repeats the test. */
   readonly isPending?: true
-  /** Set on the unknown item that stands for a device's skipped entries. Its other items were evaluated. */
+  /**
+   * Set on an unknown item that stands for what a node has left out, such as a device's skipped entries. The
+   * other items were evaluated, so it keeps no alert open.
+   */
   readonly isRemainder?: true
   /**
    * Set on an unknown item that netq could have evaluated but for a bound of its own. The check then warns

@@ -101,12 +101,13 @@ export const monitoringCoverageCheck: CheckDefinition = {
           // An operator can raise an agent's limit, but cannot repair a vendor's entry.
           findings.push(toFinding(snapshot.isPolled(hostname) ? { unknown: gap } : gap, { table }))
         }
-        // A healthy node may lack an optional program for good.
-        const unseen = snapshot
-          .listUnseenParts(hostname)
-          .map(({ table, reason }) =>
-            toFinding({ unknown: `cannot be read: ${reason}`, isAdvisory: true }, { table }),
-          )
+        // A healthy node may lack an optional program for good, so that must not keep the table's alert open.
+        const unseen = snapshot.listUnseenParts(hostname).map(
+          ({ table, reason }): TestFinding => ({
+            ...toFinding({ unknown: `cannot be read: ${reason}`, isAdvisory: true }, { table }),
+            isRemainder: true,
+          }),
+        )
         const checked = Math.max(Number(isFresh), findings.length) + unseen.length
         return { checked, findings: [...findings, ...unseen] }
       },

@@ -6,11 +6,12 @@ import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { agent, NOW, show } from '../../../support/query/fake-reader.ts'
 
 const failProbes = (why) => ({ unreadable: { probe: { since: NOW, why } } })
+/** Only a new engine runs the further checks. */
+const startWithCoverage = async () =>
+  Object.assign(await Scenario.start(), { furtherChecks: [monitoringCoverageCheck] }).failOver()
 
 test('nodes without fping are one warning, whenever they appear, until the last one has it', async () => {
-  const scenario = Object.assign(await Scenario.start(), {
-    furtherChecks: [monitoringCoverageCheck],
-  }).failOver()
+  const scenario = await startWithCoverage()
   for (const node of ['leaf01', 'leaf02', 'leaf03']) {
     await scenario.setAgentInfo(node, failProbes(FPING_NOT_INSTALLED)).run(300)
     scenario.failOver()
@@ -26,9 +27,18 @@ test('nodes without fping are one warning, whenever they appear, until the last 
   expect(scenario.open).toEqual([])
 })
 
+test('the alert for an unreadable table resolves when only a part of it stays unseen', async () => {
+  const scenario = await startWithCoverage()
+  const unreadable = { containerd: { since: NOW, why: 'ctr timed out' } }
+  await scenario.setAgentInfo('leaf01', { unreadable }).run(300)
+  expect(scenario.open).toHaveLength(1)
+  await scenario.setAgentInfo('leaf01', { unseen: { containerd: ['host'] } }).run(300)
+  expect(scenario.open).toEqual([])
+})
+
 test('a program that a collector lacks is listed by check coverage, and raises no alert', async () => {
   const unseen = { ruleset: ['nftables'], wireguard: ['wireguard'], port: ['of-a-later-release'] }
-  const scenario = Object.assign(await Scenario.start(), { furtherChecks: [monitoringCoverageCheck] })
+  const scenario = await startWithCoverage()
   await scenario.setAgentInfo('leaf01', { unseen }).run(300)
   expect([scenario.pages, scenario.open]).toEqual([[], []])
 
