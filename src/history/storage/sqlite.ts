@@ -5,6 +5,8 @@ import { FORMAT_VERSIONS, requireSupportedVersion } from '../../base/platform/st
 const WAL_SIZE_LIMIT_BYTES = 64 * 2 ** 20
 /** Applies to new files. Chunks average 6 kB, so larger pages would waste about 10% more space. */
 const PAGE_BYTES = 2048
+/** Each thread of netqd is a reader, and SQLite empties a reader's page cache after every write. */
+const CACHE_KIB = { reader: 2000, writer: 8000 }
 
 /** An SQLite connection with a statement cache. One process writes the file while others read it. */
 export class SqliteDatabase {
@@ -22,7 +24,7 @@ export class SqliteDatabase {
       this.database.exec('pragma busy_timeout = 5000')
       const isNew = !readOnly && this.pragma('user_version') === 0
       if (!isNew) this.requireCurrentFormat()
-      this.database.exec('pragma cache_size = -8000')
+      this.database.exec(`pragma cache_size = -${CACHE_KIB[readOnly ? 'reader' : 'writer']}`)
       if (readOnly) this.database.exec('pragma query_only = 1')
       else {
         // Setting auto_vacuum writes to the file, which would keep it from opening on a full disk.
