@@ -3,7 +3,7 @@ import { computeHeartbeatTimeoutMs } from '../../base/protocol/heartbeat-timing.
 import { LOST_CHANGES_KEY } from '../../detect/definitions/events/system-events.ts'
 import type { PollStatus } from '../../poller/definitions/poll-status.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
-import { NOT_COLLECTED_YET } from '../../query/definitions/store-reader.ts'
+import { isNotCollectedYet } from '../../query/definitions/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { findUnrecordedLosses } from '../storage/lost-changes.ts'
 
@@ -83,7 +83,7 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
 
 const isStarting = ({ seen, info }: AgentRecord, now: number): boolean =>
   now - seen < AGENT_POLL_INTERVAL_MS &&
-  Object.values(info.unreadable ?? {}).some(({ why }) => why === NOT_COLLECTED_YET)
+  Object.values(info.unreadable ?? {}).some(({ why }) => isNotCollectedYet(why))
 
 function toStoredAgent(
   { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored }: AgentRecord,

@@ -1,6 +1,11 @@
 import { describeUnseenSubject } from '../../agent/definitions/missing-tools.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
-import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
+import {
+  type AgentRecord,
+  isNotCollectedYet,
+  NOT_COLLECTED_YET,
+  type StoreHealth,
+} from '../../query/definitions/store-reader.ts'
 import { findTable } from '../../tables/index.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 
@@ -27,7 +32,7 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
         table: name,
         since: correctClockSkew(since, agent),
         ...(read === undefined ? {} : { lastRead: correctClockSkew(read, agent) }),
-        reason: forgotten ? why : truncatePrintable(why),
+        reason: forgotten ? why : toReason(why),
         isPruned: forgotten,
         ...(agent.info.device && { isPolled: true as const }),
       })),
@@ -35,6 +40,9 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
     .filter((entry) => table === undefined || entry.table === table)
     .sort((a, b) => a.since - b.since)
 }
+
+const toReason = (why: string): string =>
+  isNotCollectedYet(why) ? NOT_COLLECTED_YET : truncatePrintable(why)
 
 /** An internal table is named only if no other has its failure. Before the first poll, all have the same. */
 function listFailures({ info }: AgentRecord) {

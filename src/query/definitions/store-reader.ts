@@ -206,3 +206,7 @@ export interface StoreReader {
 
 /** Why a table is unreadable until its first poll. */
 export const NOT_COLLECTED_YET = 'not collected yet since the agent started'
+
+/** An agent's first heartbeats list every table, so they have room only for the start of that reason. */
+export const isNotCollectedYet = (why: string): boolean =>
+  why === NOT_COLLECTED_YET || (/.\.{3}$/.test(why) && NOT_COLLECTED_YET.startsWith(why.slice(0, -3)))

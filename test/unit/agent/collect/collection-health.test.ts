@@ -1,6 +1,10 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { CollectionHealth } from '../../../../src/agent/collect/collection-health.ts'
+import { linuxTables } from '../../../../src/collect/linux/index.ts'
+import { listUnreadableTables } from '../../../../src/network/state/unreadable-tables.ts'
+import { NOT_COLLECTED_YET } from '../../../../src/query/definitions/store-reader.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { agent } from '../../../support/query/fake-reader.ts'
 
 afterEach(() => {
   vi.useRealTimers()
@@ -58,4 +62,11 @@ test('no table is left out of the heartbeat when all fail after they were read',
   }
   expect(Object.keys(health.unreadable)).toEqual(titles)
   expect(Buffer.byteLength(JSON.stringify(health.unreadable))).toBeLessThanOrEqual(2500)
+})
+
+test('shows that a starting agent has collected nothing yet, although its heartbeat cuts the reason short', () => {
+  const { unreadable } = new CollectionHealth(linuxTables, () => {})
+  expect(unreadable.bgp.why).not.toBe(NOT_COLLECTED_YET)
+  const reasons = listUnreadableTables([agent('leaf01', {}, { unreadable })]).map(({ reason }) => reason)
+  expect(new Set(reasons)).toEqual(new Set([NOT_COLLECTED_YET]))
 })

@@ -6,6 +6,7 @@ import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 it.each([
   ['soon while an agent has yet to read a table', NOT_COLLECTED_YET, NOW, 500],
+  ['soon if the heartbeat has cut that reason short', 'not col...', NOW, 500],
   ['at its usual pace if that agent is silent', NOT_COLLECTED_YET, NOW - HOUR, 15_000],
   ['at its usual pace if a table has failed', 'timed out', NOW, 15_000],
 ])('looks again %s', async (_, why, seen, delayMs) => {
