@@ -22,6 +22,7 @@ const RECORDS: FakeVarbind[] = [
   ...INDEXES.map((i): FakeVarbind => [`${A}.${i}`, encodeInteger(i)]),
   [`${B}.50`, encodeString('sparse')],
 ]
+const GARBAGE = Buffer.from('garbage')
 /** The fake shares the client's event loop, so a stall cannot make it late. */
 const waitsMs = { request: [20, 20], probe: [20, 20], patient: [40, 40] }
 const { signal } = new AbortController()
@@ -97,7 +98,8 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     ['echoes the column', answerWith(A), /goes backward/],
     ['jumps to an earlier table', answerWith(`${A}.1`, UPTIME), /goes backward/],
     ['answers without values', answerWith(), /empty answer/],
-    ['answers with garbage', onWalks(() => [Buffer.from('garbage')]), /undecodable/],
+    ['answers with garbage', onWalks(() => [GARBAGE]), /undecodable/],
+    ['answers with garbage twice', onWalks(() => [GARBAGE, GARBAGE]), /undecodable/],
     ['always reports tooBig', onWalks(() => [{ varbinds: [], errorStatus: 1 }]), /TooBig/],
     ['reports genErr', onWalks(() => [{ varbinds: [], errorStatus: 5 }]), /GeneralError/],
     ['denies one table', onWalks(() => [{ varbinds: [], errorStatus: 16 }]), /AuthorizationError/],

@@ -92,7 +92,10 @@ export class SnmpChannel {
     waitsMs: readonly number[],
     signal: AbortSignal,
   ): Promise<Outcome> {
-    if (this.socketAddress !== to) this.open(to)
+    if (this.socketAddress !== to) {
+      this.close()
+      this.replaceSocket(to)
+    }
     const session = this.prepareSession(to, request.vlan)
     return new Promise((resolve) => {
       const onAbort = () => finish({ kind: 'silence' })
@@ -132,8 +135,8 @@ export class SnmpChannel {
     this.socket = this.socketAddress = this.session = undefined
   }
 
-  private open(to: string): void {
-    this.close()
+  private replaceSocket(to: string): void {
+    this.socket?.close()
     const socket = createSocket(isIPv6(to) ? 'udp6' : 'udp4')
     socket.on('message', (message, from) => this.onMessage(message, from))
     // The socket could not be bound. The next request opens another.
@@ -195,7 +198,10 @@ export class SnmpChannel {
     const envelope = readEnvelope(message)
     const isFromDevice = from.address === exchange.to
     if (!envelope) {
-      if (isFromDevice && from.port === this.port) exchange.finish({ kind: 'undecodable' })
+      if (!isFromDevice || from.port !== this.port) return
+      // Garbage has no request ID, so on this socket its repetition would fail the next request too.
+      this.replaceSocket(exchange.to)
+      exchange.finish({ kind: 'undecodable' })
       return
     }
     if (envelope.version !== sent.version || envelope.id === undefined) return
