@@ -62,7 +62,7 @@ it('runs a change through the REST API, and shows its report in the console', as
 
   const { page, errors } = await consoles.openLoggedIn(await consoles.cluster.master())
   await page.goto('/compare')
-  await page.getByRole('link', { name: 'Planned changes' }).click()
+  await page.getByRole('main').getByRole('link', { name: 'Planned changes' }).click()
   await page.getByText('<b>new rack</b>').waitFor()
   await page.getByRole('link', { name: 'rack', exact: true }).click()
   await page.getByRole('region', { name: 'Check failures' }).getByText('not established').waitFor()
