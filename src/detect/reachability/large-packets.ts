@@ -19,6 +19,7 @@ import {
   type MtuKey,
   observeEdgeMtus,
   sampleAgentlessHosts,
+  sampleOutsideNetworks,
   toEdgeMemory,
 } from '../../network/expectations/edge-mtus.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
@@ -109,7 +110,8 @@ function evaluateSizes(
     : undefined
   const filters = ends ? IP_VERSIONS.map((version) => evaluateSizeFilters(context, ends, version)) : []
   const drops = filters.flatMap((result) => result.drops)
-  const pathMtus = evaluateBlackHoles(context, endpoints.hosts, baseline.edges)
+  const outside = sampleOutsideNetworks(paths.network, agentless.places.keys(), agentless.gateways)
+  const pathMtus = evaluateBlackHoles(context, endpoints.hosts, outside, baseline.edges)
   const losses = [...Map.groupBy(drops, ({ end }) => identifyStop(end.stop)).values()].map(toFilterLoss)
   const gaps = [...filters, ...pathMtus].flatMap((result) => result.gaps)
   const holes = pathMtus.flatMap(({ blackHoles }) => blackHoles)
@@ -124,10 +126,11 @@ function evaluateSizes(
 function evaluateBlackHoles(
   context: EvaluationContext,
   monitored: readonly HostEndpoint[],
+  outside: readonly HostEndpoint[],
   edges: EdgeMemory,
 ): PathMtuResult[] {
   const hosts = [...monitored, ...sampleAgentlessHosts(edges, monitored)]
-  return IP_VERSIONS.map((version) => evaluatePathMtus(context, hosts, version))
+  return IP_VERSIONS.map((version) => evaluatePathMtus(context, hosts, outside, version))
 }
 
 /**
@@ -140,7 +143,8 @@ export function observeLargePackets(snapshot: NetworkState, observations: Observ
   const edges = toEdgeMemory(observations)
   const context = new EvaluationContext(snapshot, paths, edges.gateways, deadline.hasTime)
   const isSearched = paths.graphs.hasFilters && edges.hosts.length + edges.gateways.length > 0
-  const results = isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, edges) : []
+  const outside = isSearched ? sampleOutsideNetworks(paths.network, observations.keys(), edges.gateways) : []
+  const results = isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, outside, edges) : []
   const blocked = results
     .flatMap(({ blackHoles }) => blackHoles)
     .flatMap(({ alike, behind }) => [...alike, ...behind].filter(isAgentless))

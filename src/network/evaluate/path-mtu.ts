@@ -49,10 +49,12 @@ type TracedHole = Omit<BlackHole, 'alike' | 'behind'>
 
 /** A router with an interface that is too small for some host. */
 interface NarrowRouter extends FlowEndpoint {
-  /** The smallest MTU with which it sends to a host that has a larger one. */
+  /** The smallest MTU with which it sends to a host that has a larger one, or else Infinity. */
   readonly mtu: number
   /** Those hosts, by subnet, smallest MTU first. */
   readonly receivers: readonly (readonly HostEndpoint[])[]
+  /** One outside network for each interface that is too small for it. */
+  readonly outside: readonly HostEndpoint[]
 }
 
 /** A narrow port on a path across a device without an agent, which may lower the MSS unseen. */
@@ -68,21 +70,24 @@ export interface PathMtuResult {
   readonly gaps: SizeGap[]
 }
 
+/** @param allOutside a host that is assumed in each outside network */
 export function evaluatePathMtus(
   context: EvaluationContext,
   allHosts: readonly HostEndpoint[],
+  allOutside: readonly HostEndpoint[],
   version: 4 | 6,
 ): PathMtuResult {
   const { network } = context
   const { nodes } = context.graphs
   const hosts = allHosts.filter(({ subnet }) => subnet.version === version)
+  const outside = allOutside.filter(({ subnet }) => subnet.version === version)
   const groups = groupHosts(network, hosts)
   const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getEndpointMtu(network, host!)), 0)
   const narrow = context.hostnames
     // `Forwarding Paths` is unknown for the paths through a node without current data.
     .filter((hostname) => !nodes.getFacts(nodes.getNode(hostname)).blocker)
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
-    .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
+    .flatMap((hostname) => listNarrowRouters(network, hostname, groups, outside, version))
   const result: PathMtuResult = { blackHoles: [], crossings: [], gaps: [] }
   for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version)) {
     // A host with an agent comes first, since its MTU is known.
@@ -91,9 +96,13 @@ export function evaluatePathMtus(
       .sort((a, b) => Number(isAgentless(a)) - Number(isAgentless(b)))
     for (const alike of groupHosts(network, unwarned)) {
       // Large packets only get to the router over a link that is larger itself.
-      if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
+      const inboundMtu = Math.max(...listRouteMtus(network, router, alike[0]!))
+      const isNarrower = (host: HostEndpoint) =>
+        Math.min(...listRouteMtus(network, router, host)) < inboundMtu
       const search = new BlackHoleSearch(context, router)
-      const found = search.find(sampleHosts(network, alike), receivers)
+      const senders = sampleHosts(network, alike)
+      const found = router.mtu < inboundMtu ? search.find(senders, receivers) : undefined
+      if (!found) search.recordOutsideCrossings(senders, router.outside.filter(isNarrower))
       result.crossings.push(...search.crossings)
       if (found) result.blackHoles.push({ ...found, alike, behind: receivers })
       else if (search.gap) result.gaps.push({ hostname: router.hostname, why: search.gap })
@@ -153,6 +162,7 @@ function listNarrowRouters(
   network: ForwardingView,
   hostname: string,
   groups: readonly (readonly HostEndpoint[])[],
+  allOutside: readonly HostEndpoint[],
   version: 4 | 6,
 ): NarrowRouter[] {
   const vrfs = new Set(
@@ -163,13 +173,26 @@ function listNarrowRouters(
   )
   return [...vrfs].flatMap((vrf) => {
     const at = { hostname, vrf }
+    const findMtu = (host: HostEndpoint) => Math.min(...listRouteMtus(network, at, host))
     const behind = groups
-      .map((group) => ({ group, mtu: Math.min(...listRouteMtus(network, at, group[0]!)) }))
+      .map((group) => ({ group, mtu: findMtu(group[0]!) }))
       .filter(({ group, mtu }) => mtu < getEndpointMtu(network, group[0]!))
       .sort((a, b) => a.mtu - b.mtu)
-    const [ip] = behind.length > 0 ? listSourceAddresses(network, at, version, undefined) : []
+    const outsideByPort = Map.groupBy(
+      allOutside.filter((host) => findMtu(host) < getEndpointMtu(network, host)),
+      ({ ip }) => network.getRoutes(hostname)?.lookUp(vrf, ip)?.action.nextHops[0]?.interface,
+    )
+    const outside = [...outsideByPort.values()].map(([first]) => first!)
+    const isNarrow = behind.length + outside.length > 0
+    const [ip] = isNarrow ? listSourceAddresses(network, at, version, undefined) : []
     if (ip === undefined) return []
-    return { ...at, ip, mtu: behind[0]!.mtu, receivers: behind.map(({ group }) => group) }
+    return {
+      ...at,
+      ip,
+      mtu: behind[0]?.mtu ?? Infinity,
+      receivers: behind.map(({ group }) => group),
+      outside,
+    }
   })
 }
 
@@ -219,24 +242,47 @@ class BlackHoleSearch {
     return undefined
   }
 
-  private tracePair(sender: HostEndpoint, receiver: HostEndpoint): TracedHole | undefined {
-    const { router, tracer } = this
-    const isRouting = ({ hostname, outRouterIf }: TraceHop) =>
-      hostname === router.hostname && outRouterIf !== null
+  /** No host is known in an outside network, so it only stands in where no pair of hosts crosses a port. */
+  recordOutsideCrossings(senders: readonly HostEndpoint[], outside: readonly HostEndpoint[]): void {
+    const crossed = new Set(this.crossings.map((port) => port.interface))
+    for (const [sender, receiver] of this.tracer.listPairs(senders, outside)) {
+      const path = this.listRoutedPaths(sender, receiver).find(isDelivered)
+      if (path && !crossed.has(this.findOwnHop(path)!.outRouterIf!))
+        this.recordCrossing(path, sender, receiver)
+    }
+  }
+
+  private listRoutedPaths(sender: HostEndpoint, receiver: HostEndpoint): TracePath[] {
     // The path of a host without an agent starts at its gateway.
     const firstRouter = isAgentless(sender) ? 0 : 1
-    const paths = tracer
+    return this.tracer
       .traceData(sender, receiver)
-      .filter(({ hops }) => hops.slice(firstRouter).some(isRouting))
+      .filter(({ hops }) => hops.slice(firstRouter).some((hop) => this.isOwnHop(hop)))
+  }
+
+  private isOwnHop({ hostname, outRouterIf }: TraceHop): boolean {
+    return hostname === this.router.hostname && outRouterIf !== null
+  }
+
+  private findOwnHop({ hops }: TracePath): TraceHop | undefined {
+    return hops.find((hop) => this.isOwnHop(hop))
+  }
+
+  /** The router sends its error before it, or a later node, translates the sender's address. */
+  private mayTransfer(path: TracePath, sender: HostEndpoint, receiver: HostEndpoint): boolean {
+    const onward = path.hops.slice(path.hops.indexOf(this.findOwnHop(path)!)).map(({ hostname }) => hostname)
+    return this.tracer.mayConnect(sender, receiver, onward) || this.tracer.mayConnect(receiver, sender)
+  }
+
+  private tracePair(sender: HostEndpoint, receiver: HostEndpoint): TracedHole | undefined {
+    const { router, tracer } = this
+    const paths = this.listRoutedPaths(sender, receiver)
     if (paths.length === 0) return undefined
     const path = paths.find(isCertain)
     // A router may forward to a management address, which a host without an agent is not assumed to use.
     const isOtherPort = !isAgentless(sender) && paths[0]!.hops[0]!.outRouterIf !== sender.interface
     if (isOtherPort && isAgentless(receiver)) return undefined
-    // The router sends its error before it, or a later node, translates the sender's address.
-    const onward = path?.hops.slice(path.hops.findIndex(isRouting)).map(({ hostname }) => hostname)
-    if (path && !tracer.mayConnect(sender, receiver, onward) && !tracer.mayConnect(receiver, sender))
-      return undefined
+    if (path && !this.mayTransfer(path, sender, receiver)) return undefined
     const size = path && tracer.findSegmentSize(path, sender, receiver)
     if (!path || size === undefined) {
       if (tracer.traceData(receiver, sender).length > 0) this.gap = 'unverified'
@@ -250,11 +296,10 @@ class BlackHoleSearch {
   }
 
   private recordCrossing(path: TracePath | undefined, sender: HostEndpoint, receiver: HostEndpoint): void {
-    const { router, tracer } = this
-    const hop = path?.hops.find(({ hostname, outRouterIf }) => hostname === router.hostname && outRouterIf)
+    const hop = path && this.findOwnHop(path)
     if (!path || !hop?.mtu || hop.mtu >= getEndpointMtu(this.context.network, sender)) return
-    if (!tracer.mayConnect(sender, receiver) && !tracer.mayConnect(receiver, sender)) return
-    const size = tracer.findSegmentSize(path, sender, receiver, isDelivered)
+    if (!this.mayTransfer(path, sender, receiver)) return
+    const size = this.tracer.findSegmentSize(path, sender, receiver, isDelivered)
     if (size !== undefined)
       this.crossings.push({ hostname: hop.hostname, interface: hop.outRouterIf!, isFitting: size <= hop.mtu })
   }

@@ -37,6 +37,7 @@ export const isAgentless = ({ ingress }: FlowEndpoint): boolean => ingress !== u
 
 /** A host without an agent is taken to have Ethernet's MTU, or the smaller one of its gateway. */
 export function getEndpointMtu(network: ForwardingView, endpoint: FlowEndpoint | HostEndpoint): number {
+  if ('isRemote' in endpoint && endpoint.isRemote) return ETHERNET_MTU_BYTES
   const { hostname, ingress } = endpoint
   const name = ingress ?? ('interface' in endpoint ? endpoint.interface : '')
   const mtu = network.findInterface({ hostname, interface: name })?.mtu || ETHERNET_MTU_BYTES

@@ -7,11 +7,15 @@
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import { listExitsTo } from '../forwarding/gaps.ts'
 import type { HostEndpoint } from '../graph/endpoints.ts'
-import { EdgeMemory } from '../state/edge-memory.ts'
+import { type AgentlessGateway, EdgeMemory } from '../state/edge-memory.ts'
+import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
 import { type Baseline, NO_SOURCES } from './baseline.ts'
 import { type DestinationKey, toMtuKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
+import { isHostPrefix } from './intent/prefix-samples.ts'
+import { getExampleAddress } from './route-paths.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 export type MtuKey = DestinationKey<'mtu'>
@@ -41,6 +45,25 @@ export function sampleAgentlessHosts(edges: EdgeMemory, monitored: readonly Host
     const gateway = gateways[0]!
     const place = { ...gateway, vrf, ingress: gateway.interface }
     return { ...place, ip, name: ip, subnet: parsePrefix(subnet!)!, subnetText: subnet! }
+  })
+}
+
+/** Returns a host in each outside prefix. A single address is taken for a router, which has no transfers. */
+export function sampleOutsideNetworks(
+  network: ForwardingView,
+  keys: Iterable<DestinationKey>,
+  gateways: readonly AgentlessGateway[],
+): HostEndpoint[] {
+  const names = [...keys].flatMap((key) => (key.kind === 'outside' ? key.prefix : []))
+  return names.sort().flatMap((name) => {
+    const subnet = parsePrefix(name)!
+    if (isHostPrefix(subnet)) return []
+    const ip = getExampleAddress(subnet, INTERNET_ADDRESSES)
+    const [exit] = listExitsTo(network, ip, gateways)
+    if (!exit) return []
+    const vrf = network.findInterface(exit)?.vrf ?? 'default'
+    const place = { hostname: exit.hostname, interface: exit.interface, vrf, ingress: exit.interface }
+    return { ...place, ip, name, subnet, subnetText: name, isRemote: true }
   })
 }
 

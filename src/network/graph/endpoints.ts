@@ -49,6 +49,8 @@ export interface HostEndpoint extends FlowEndpoint {
   readonly interface: string
   readonly subnet: IpPrefix
   readonly subnetText: string
+  /** True for a host that is assumed in an outside network. `interface` is then the exit that leads to it. */
+  readonly isRemote?: boolean
 }
 
 /** An address that a host has besides the oldest of a subnet, or holds through VRRP. */

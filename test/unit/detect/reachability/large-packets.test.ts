@@ -238,6 +238,22 @@ describe('a narrow link to a router without an agent', () => {
     expect(await listClampPages([], [])).toEqual([])
   })
 
+  it.each([
+    ['a clamp', [CLAMP], [expect.stringMatching(/^WARNING .* no longer clamped to fit site1 eth1/)]],
+    ['no clamp', [], []],
+  ])('with no known host behind it, and %s before, warns only of a lost clamp', async (_, before, pages) => {
+    const create = (forward) => {
+      const network = createUplinks(forward)
+      for (const hostname of ['h2', 'site2']) network.agents.delete(hostname)
+      for (const table of ['link', 'address', 'neighbor', 'route', 'lldp', 'bgp'])
+        network.drop(table, ({ hostname }) => ['h2', 'site2'].includes(hostname))
+      return network
+    }
+    const { baseline } = await create(before).learn()
+    const createLearned = () => Object.assign(create(before), { baseline })
+    expect(await listPages(createLearned, () => create([]))).toEqual(pages)
+  })
+
   it('expects its clamp until the loss is accepted', async () => {
     const network = await (await createUplinks([CLAMP]).learn()).learn()
     const accept = async () => (await network.editBaseline({ accept: 'all' })).accepted
