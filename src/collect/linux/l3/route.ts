@@ -85,7 +85,9 @@ function findShadowedRoutes(
   if (prefix.includes(':') && (isLinkLocal(prefix) || hasGateways())) return new Set()
   const isAlive = (item: JsonObject) =>
     getHops(item, objects).some((hop) => !getStringList(hop, 'flags').includes('dead'))
-  const groups = Map.groupBy(items, (item) => `${getRouteIdentity(item)} ${getRouteType(item)}`)
+  // An unnumbered address has a local route on each of its interfaces, and none of them forwards.
+  const forwarding = items.filter((item) => getRouteType(item) !== 'local')
+  const groups = Map.groupBy(forwarding, (item) => `${getRouteIdentity(item)} ${getRouteType(item)}`)
   const formatHops = (item: JsonObject) =>
     getHops(item, objects)
       .map((hop) => formatHop(hop, formatRouteNotes(item)))

@@ -54,6 +54,12 @@ it('marks the later of two IPv6 routes without a gateway, unless they are link-l
   expect(listHops('fe80::/64')).toEqual(['swp1', 'vrrp6'])
 })
 
+it('marks none of the local routes of an unnumbered address', () => {
+  const buildRows = linuxRouteTable.incremental!.createRowBuilder([], [])
+  const items = ['lo', 'swp1'].map((dev) => ({ type: 'local', table: 'local', dev }))
+  expect(buildRows('10.0.0.1/32', items)).toMatchObject([{ type: 'local', nexthops: ['lo', 'swp1'] }])
+})
+
 it('requests a dump when an event is ambiguous', () => {
   // The new route may come before or after the other.
   expect(applyEvent([a], kernelEvent('added', b))).toBeUndefined()
