@@ -76,7 +76,7 @@ async function readLearnedBaseline({ redis, keys }: StoreHandle, db: HistoryDb):
   const base = new Map(rows.map(([key, row]) => [key, { taken: 0, changed: 0, row }]))
   const wasRecorded = () =>
     db.listTables(host).includes(table) ||
-    db.readTableEntries(host, table, Number.MAX_SAFE_INTEGER).length > 0
+    db.readTableEntries(host, [table], Number.MAX_SAFE_INTEGER).length > 0
   return base.size > 0 || wasRecorded()
     ? [{ host, table, ms: 0, bytes: encodeChunk({ base, changes: [] }) }]
     : []

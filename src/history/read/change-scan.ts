@@ -113,9 +113,7 @@ function readTails(db: HistoryDb, hostname: string, tables: readonly string[], {
   const isNeeded =
     db.hasEntryBetween(hostname, from, to) ||
     tables.some((table) => compacted.has(table) && db.hasChunkAfter(hostname, table, from, to))
-  const readEntries = () =>
-    tables.length === 1 ? db.readTableEntries(hostname, tables[0]!, to) : db.readHostEntries(hostname, to)
-  const getTail = indexChangesByTable(isNeeded ? readEntries() : [])
+  const getTail = indexChangesByTable(isNeeded ? db.readTableEntries(hostname, tables, to) : [])
   const tails = tables.map((table) => [table, getTail(table)] as const)
   return tails.filter(([table, tail]) => compacted.has(table) || tail.length > 0)
 }

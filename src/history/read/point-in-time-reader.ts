@@ -216,7 +216,7 @@ export function readStateAt(
 ): TableRowsByKey {
   const [decoder, entries] = db.sql.readTransaction(() => [
     db.openChunkAt(host, table, at),
-    db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),
+    db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, [table], at),
   ])
   const { base, changes } = decoder?.decode(isWanted) ?? createEmptyChunk()
   const tail = selectChanges(parseTableChanges(entries, table), isWanted)

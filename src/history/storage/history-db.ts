@@ -24,6 +24,9 @@ create table gap (ms integer primary key, until integer not null, why text not n
 create table mark (name text primary key, value text not null) without rowid;
 `
 
+/** SQLite searches an entry once for each table. For more tables, it is faster to parse every entry. */
+const MAX_SEARCHED_TABLES = 12
+
 /** A log entry, stored verbatim until no failover can discard it. */
 export type StoredLogEntry = Pick<ChangeLogEntry, 'id' | 'host' | 'seq' | 'changed' | 'text'>
 
@@ -88,11 +91,14 @@ export class HistoryDb {
     this.sql.run('delete from entry where (ms, n) > (?, ?)', ms, n)
   }
 
-  /** Returns a host's entries up to `until` that affect a table, in log order. */
-  readTableEntries(host: string, table: string, until: number): StoredLogEntry[] {
+  /** Returns a host's entries up to `until` that may affect some tables, in log order. */
+  readTableEntries(host: string, tables: readonly string[], until: number): StoredLogEntry[] {
+    if (tables.length === 0) return []
+    if (tables.length > MAX_SEARCHED_TABLES) return this.readHostEntries(host, until)
+    const searches = tables.map(() => 'instr(text, ?) > 0').join(' or ')
     const rows = this.sql.all(
-      "select * from entry where host = ? and ms <= ? and (instr(text, ?) > 0 or text glob 'X*') order by id",
-      ...[host, until, `\t${table}\t`],
+      `select * from entry where host = ? and ms <= ? and (${searches} or text glob 'X*') order by id`,
+      ...[host, until, ...tables.map((table) => `\t${table}\t`)],
     )
     return rows.map(toEntry)
   }
