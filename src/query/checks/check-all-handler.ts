@@ -15,6 +15,7 @@ import {
   EXPLANATION_SCHEMAS,
   formatProbableCause,
   formatRankedChanges,
+  toCheckJsonContent,
   toExplanationJson,
 } from './explanation-report.ts'
 import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, VERDICT_COLUMNS, verdictSchema } from './handler.ts'
@@ -101,7 +102,7 @@ export const checkAllHandler: QueryHandler = {
         ...causes,
         truncatedResult: false,
       }
-      return { json, ...outcome }
+      return { ...toCheckJsonContent(json, params), ...outcome }
     }
     const unused = rows.filter(({ applicable }) => !applicable)
     const cells = [...used, ...unused].map(({ check, verdict, judged, failed, unknown, applicable }) =>

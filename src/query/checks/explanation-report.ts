@@ -10,6 +10,7 @@ import type { CauseRow } from '../changes/causes/fold.ts'
 import { LAYERS } from '../changes/causes/layers.ts'
 import { CHANGE_STATUSES } from '../changes/causes/rank.ts'
 import { CHANGE_SUMMARY_COLUMNS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
+import { getJsonIndent, type QueryContent, type QueryParams, type StreamedContent } from '../core/handler.ts'
 import {
   booleanSchema,
   createEnumSchema,
@@ -18,10 +19,14 @@ import {
   numberSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { streamJson } from '../core/json-stream.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import type { FailureExplanation } from './explain-failures.ts'
 
 const MAX_TEXT_ROWS = 12
+/** A longer list is streamed: as one text, it is copied several times on its way to the client. */
+const MAX_BUFFERED_CHANGES = 1000
+const CHANGES_PER_CHUNK = 100
 const MAX_ALERT_CAUSE_CHARS = 300
 const STATUS_NOTES = { active: '', undone: ' (since undone)', repair: ' (back to normal)' }
 const CAUSE_COLUMNS = [
@@ -113,6 +118,16 @@ export function toExplanationJson(explanation: FailureExplanation): object {
     ),
     changesComplete: explanation.isComplete,
   }
+}
+
+/** @param json the result of a check, which has `changes` if it was explained */
+export function toCheckJsonContent(json: object, params: QueryParams): QueryContent | StreamedContent {
+  const { changes = [], ...rest } = json as { readonly changes?: readonly object[] }
+  if (changes.length <= MAX_BUFFERED_CHANGES) return { json }
+  const batches = Array.from({ length: Math.ceil(changes.length / CHANGES_PER_CHUNK) }, (_, i) =>
+    changes.slice(i * CHANGES_PER_CHUNK, (i + 1) * CHANGES_PER_CHUNK),
+  )
+  return { type: 'json', chunks: streamJson('changes', batches, () => rest, getJsonIndent(params)) }
 }
 
 const causeFields = {

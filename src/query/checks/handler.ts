@@ -11,7 +11,7 @@ import type {
   CheckVerdict,
   ListedRows,
 } from '../../detect/check-engine/types.ts'
-import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
+import type { QueryContent, QueryHandler, QueryParams, StreamedContent } from '../core/handler.ts'
 import {
   createEnumSchema,
   nullableStringSchema,
@@ -35,6 +35,7 @@ import {
   EXPLANATION_SCHEMAS,
   formatProbableCause,
   formatRankedChanges,
+  toCheckJsonContent,
   toExplanationJson,
 } from './explanation-report.ts'
 import { formatCheckJunit } from './junit-report.ts'
@@ -104,9 +105,15 @@ interface CheckReport extends PerTestReportInput {
   readonly listed: ListedRows | undefined
 }
 
-function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: QueryParams): QueryContent {
+function renderReport(
+  report: CheckReport,
+  warnings: QueryWarning[],
+  params: QueryParams,
+): QueryContent | StreamedContent {
+  const { args } = params
   const toJson = args.numbered === true ? toPerTestJson : toReportJson
-  if (args.json === true) return { json: { ...warningsToJson(warnings), ...toJson(report) } }
+  if (args.json === true)
+    return toCheckJsonContent({ ...warningsToJson(warnings), ...toJson(report) }, params)
   if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report, warnings) }
   const lastChanged = createLastChangedColumn(report.snapshot.at)
   return {

@@ -90,8 +90,8 @@ interface ResultMetadata {
 /** A handler's result, which service/registry.ts serializes to a SerializedQueryResult. */
 export type QueryResult = (QueryContent | StreamedContent) & ResultMetadata
 
-/** Serialized output that is too large to hold. It is read from the store while it is being sent. */
-interface StreamedContent {
+/** Serialized output that is too large to hold. It is produced while it is being sent. */
+export interface StreamedContent {
   readonly type: 'text' | 'json'
   readonly chunks: AsyncIterable<string>
 }

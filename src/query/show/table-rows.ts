@@ -1,6 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { toSafeJson } from '../../base/text/format/json.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { TableLayout } from '../../base/text/format/table.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
@@ -19,6 +18,7 @@ import {
   readSelectedHosts,
   renderResultTable,
 } from '../core/handler.ts'
+import { streamJson } from '../core/json-stream.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { decodeCursor, encodeCursor } from '../core/page-cursor.ts'
 import { createRowRenderer, type RowRenderer } from '../core/result-table.ts'
@@ -86,7 +86,7 @@ export async function queryTableRows(
   const listWarnings = () => [...hostWarnings, ...collectionWarnings, ...missing.warnings]
   if (args.json === true) {
     const buildRest = () => buildResultJson({}, missing, listWarnings(), freshness)
-    const chunks = streamJson(renderer, all, buildRest, getJsonIndent(params))
+    const chunks = streamJson(renderer.name, toRecordChunks(renderer, all), buildRest, getJsonIndent(params))
     return { type: 'json', chunks, warnings: listWarnings() }
   }
   // Text takes two passes, because its warnings and column widths precede the rows.
@@ -135,25 +135,8 @@ async function* resumeBatches(
   yield* rest
 }
 
-/**
- * Yields the same JSON object that a small result has, but with the list first.
- * @param buildRest returns the other keys. It is called last, when all warnings are known.
- */
-async function* streamJson(
-  { name, toRecord }: RowRenderer,
-  batches: Batches,
-  buildRest: () => object,
-  indent: number | undefined,
-): AsyncGenerator<string> {
-  let listEnd: string | undefined
-  for await (const rows of splitIntoChunks(batches)) {
-    const text = toSafeJson({ [name]: rows.map(toRecord) }, indent)
-    const itemsEnd = text.lastIndexOf('}', text.lastIndexOf(']')) + 1
-    yield listEnd === undefined ? text.slice(0, itemsEnd) : `,${text.slice(text.indexOf('[') + 1, itemsEnd)}`
-    listEnd ??= text.slice(itemsEnd, text.lastIndexOf(']') + 1)
-  }
-  if (listEnd === undefined) yield `${toSafeJson({ [name]: [], ...buildRest() }, indent)}\n`
-  else yield `${listEnd},${toSafeJson(buildRest(), indent).slice(1)}\n`
+async function* toRecordChunks({ toRecord }: RowRenderer, batches: Batches): AsyncGenerator<object[]> {
+  for await (const rows of splitIntoChunks(batches)) yield rows.map(toRecord)
 }
 
 /** Reads all rows to find the column widths, which the first line of a table already needs. */
