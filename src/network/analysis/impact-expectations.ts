@@ -59,22 +59,39 @@ export function expectEndpointPairs(context: ImpactContext, version: 4 | 6): Imp
     endpoints,
     (one) => !failure.nodes.has(one.hostname) && !isDetached(one) && !further.has(one),
   )
-  return [...Map.groupBy(endpoints.keys(), (i) => endpoints[i]!.ip)].map(([ip, repliers]) => {
+  const routed = [...Map.groupBy(endpoints.keys(), (i) => endpoints[i]!.ip)].map(([ip, repliers]) => {
     const ends = repliers.map((i) => endpoints[i]!)
     const owners = [...new Set(ends.map(getEndpointName))]
     const target = { ip, owners, repliers, ends, isDetached: isDetached(ends[0]!) }
-    const sources = selectRoutedSources(evaluation, senders.list, target, ends[0]!.vrf)
-    return {
-      senders,
-      sources,
-      answered: sending.restrictTo(sources),
-      targets: [target],
-      request: PING,
-      reply: graphs.pingReply,
-      repliers: senders,
-      isCompared: true,
-    }
+    return { target, sources: selectRoutedSources(evaluation, senders.list, target, ends[0]!.vrf) }
   })
+  // After NAT, a reply goes to another address than that of its source.
+  const returns = evaluation.mayAlterRequests ? [] : groupByReturnRoutes(routed)
+  return routed.map(({ target, sources }) => ({
+    senders,
+    sources,
+    answered: returns
+      .filter(({ repliers }) => !target.repliers.some((i) => repliers.has(i)))
+      .reduce((rest, { members }) => rest.subtract(members), sending.restrictTo(sources)),
+    targets: [target],
+    request: PING,
+    reply: graphs.pingReply,
+    repliers: senders,
+    isCompared: true,
+  }))
+}
+
+/**
+ * Groups the endpoints by those that may have a route to them. A request can leave a VRF that no reply
+ * enters. Such a pair does not work now, and each of its replies would be a verdict of its own.
+ */
+function groupByReturnRoutes(
+  routed: readonly { readonly target: ImpactTarget; readonly sources: SourceSet }[],
+): { readonly repliers: SourceSet; readonly members: SourceSet }[] {
+  return [...Map.groupBy(routed, ({ sources }) => sources.key).values()].map((alike) => ({
+    repliers: alike[0]!.sources,
+    members: alike.flatMap(({ target }) => target.repliers).reduce((set, i) => set.add(i), new SourceSet()),
+  }))
 }
 
 /** Expects one packet of a flow. What a failed node sends, and a failed router receives, does not count. */
