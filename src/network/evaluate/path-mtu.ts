@@ -244,12 +244,14 @@ class BlackHoleSearch {
 
   /** No host is known in an outside network, so it only stands in where no pair of hosts crosses a port. */
   recordOutsideCrossings(senders: readonly HostEndpoint[], outside: readonly HostEndpoint[]): void {
+    if (outside.length === 0) return
     const crossed = new Set(this.crossings.map((port) => port.interface))
     for (const [sender, receiver] of this.tracer.listPairs(senders, outside)) {
       const path = this.listRoutedPaths(sender, receiver).find(isDelivered)
       if (path && !crossed.has(this.findOwnHop(path)!.outRouterIf!))
         this.recordCrossing(path, sender, receiver)
     }
+    this.gap = this.tracer.limit ?? this.gap
   }
 
   private listRoutedPaths(sender: HostEndpoint, receiver: HostEndpoint): TracePath[] {

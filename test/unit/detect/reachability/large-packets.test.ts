@@ -238,20 +238,39 @@ describe('a narrow link to a router without an agent', () => {
     expect(await listClampPages([], [])).toEqual([])
   })
 
+  function createInternetUplink(forward) {
+    const network = createUplinks(forward)
+    for (const hostname of ['h2', 'site2']) network.agents.delete(hostname)
+    for (const table of ['link', 'address', 'neighbor', 'route', 'lldp', 'bgp'])
+      network.drop(table, ({ hostname }) => ['h2', 'site2'].includes(hostname))
+    return network
+  }
+
   it.each([
     ['a clamp', [CLAMP], [expect.stringMatching(/^WARNING .* no longer clamped to fit site1 eth1/)]],
     ['no clamp', [], []],
   ])('with no known host behind it, and %s before, warns only of a lost clamp', async (_, before, pages) => {
-    const create = (forward) => {
-      const network = createUplinks(forward)
-      for (const hostname of ['h2', 'site2']) network.agents.delete(hostname)
-      for (const table of ['link', 'address', 'neighbor', 'route', 'lldp', 'bgp'])
-        network.drop(table, ({ hostname }) => ['h2', 'site2'].includes(hostname))
-      return network
+    const { baseline } = await createInternetUplink(before).learn()
+    const createLearned = () => Object.assign(createInternetUplink(before), { baseline })
+    expect(await listPages(createLearned, () => createInternetUplink([]))).toEqual(pages)
+  })
+
+  it('with no known host behind it, is unknown for more than MAX_TRACED_HOSTS such links', async () => {
+    const getOutcome = async (count) => {
+      const network = createInternetUplink([CLAMP])
+      // eth1 counts too.
+      for (const n of listNumbers(count - 1)) {
+        const port = `eth${10 + n}`
+        const peerName = `192.1.${n}.1`
+        network.link('site1', port, { mtu: 1400 })
+        network.address('site1', port, `192.1.${n}.2/24`)
+        network.neighbor('site1', port, peerName, `02:00:00:00:99:${10 + n}`)
+        network.put('bgp', 'site1', { vrf: 'default', peerName, state: 'established' })
+        network.route('site1', `100.64.${n}.0/24`, [`${peerName}: ${port}`])
+      }
+      return (await runCheck(await network.learn(), 'reachability')).outcome
     }
-    const { baseline } = await create(before).learn()
-    const createLearned = () => Object.assign(create(before), { baseline })
-    expect(await listPages(createLearned, () => create([]))).toEqual(pages)
+    expect(await Promise.all(listSides('MAX_TRACED_HOSTS').map(getOutcome))).toEqual(['passed', 'unknown'])
   })
 
   it('expects its clamp until the loss is accepted', async () => {
