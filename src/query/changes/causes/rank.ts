@@ -9,6 +9,11 @@ import { type Cabling, formatPort, indexCables, isChangeToPort } from './failed-
 import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
 import { listChangedFields, type RowTimeline } from './row-timeline.ts'
 
+/** With this many changes, and a cause among them, the changes around older failures are not read. */
+const ENOUGH_CHANGES = 1000
+/** Failures that follow each other closely are read together, but no further back than this. */
+const MAX_GROUP_SPAN_MS = 5 * 60_000
+
 /** A change's score is the weight of its layer plus its penalties. The lowest score ranks first. */
 const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
   configuration: 0,
@@ -104,7 +109,10 @@ export async function rankCauses(
   const newestFirst = onsets.toSorted((a, b) => b.changed - a.changed)
   const ranked: RankedChange[] = []
   let isComplete = true
-  for (const group of groupOverlapping(newestFirst)) {
+  for (const overlapping of groupOverlapping(newestFirst)) {
+    if (ranked.length >= ENOUGH_CHANGES && ranked.some(({ isPlausible }) => isPlausible))
+      return { changes: ranked.sort(compareChanges), isComplete: false }
+    const group = overlapping.filter(({ changed }) => overlapping[0]!.changed - changed <= MAX_GROUP_SPAN_MS)
     const nearby = group.flatMap((onset) => [
       ...onset.triggers.slice(0, 1).map((one) => one.hostname),
       ...onset.hosts,
@@ -112,7 +120,7 @@ export async function rankCauses(
     const hosts = [...new Set([...nearby, ...range.hosts])]
     const window = toWindow(group)
     const rows = await readCandidateRows(range, window, hosts, deadline)
-    isComplete &&= rows.isComplete
+    isComplete &&= rows.isComplete && group.length === overlapping.length
     const changes = rows.timelines.flatMap((timeline) => timeline.changes)
     const cables = indexCables(cabling, changes)
     const failures = changes.filter(

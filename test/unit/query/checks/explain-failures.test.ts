@@ -123,6 +123,52 @@ When    Hostname    Table    What            Change                             
   })
 })
 
+describe('many failures', () => {
+  /** Each failure is a session of its own, which fails a second after its port is shut down. */
+  async function explainSessions(agesSeconds: number[], routesPerLeaf: number) {
+    const history = createHistory(NOW - 60 * MINUTE)
+    const leaves = Array.from({ length: 10 }, (_, i) => `leaf${i}`)
+    for (const leaf of leaves)
+      history.add(NOW - 60 * MINUTE, leaf, { bgp: session('established'), link: port('swp51') })
+    for (const [i, age] of agesSeconds.entries()) {
+      const at = NOW - age * SECOND
+      history.add(at - SECOND, leaves[i], { link: port('swp51', { state: 'down', adminState: 'down' }) })
+      history.add(at, leaves[i], { bgp: session('failed', 'Interface down') })
+      const route = Array.from({ length: routesPerLeaf }, (_, n) => ({
+        vrf: 'default',
+        prefix: `10.${i}.${n}.0/24`,
+        protocol: 'bgp',
+      }))
+      for (const [n, leaf] of leaves.entries()) history.add(at + 1 + n, leaf, { route })
+    }
+    const json = JSON.parse((await check(history, 'bgp', { explain: true, json: true })).body)
+    const shut = json.changes.filter(({ layer }) => layer === 'admin state').map(({ hostname }) => hostname)
+    expect(json.failedNodes.filter(({ failingSince }) => failingSince)).toHaveLength(agesSeconds.length)
+    return { shut: shut.sort(), isComplete: json.changesComplete }
+  }
+
+  it('are all explained in a quiet network', async () => {
+    expect(await explainSessions([1800, 1200, 600], 1)).toEqual({
+      shut: ['leaf0', 'leaf1', 'leaf2'],
+      isComplete: true,
+    })
+  })
+
+  it('are explained from the newest back, until there are enough changes', async () => {
+    expect(await explainSessions([1800, 1200, 600], 60)).toEqual({
+      shut: ['leaf1', 'leaf2'],
+      isComplete: false,
+    })
+  })
+
+  it('are explained for the last five minutes of an unbroken series', async () => {
+    expect(await explainSessions([450, 380, 310, 240, 170, 100], 1)).toEqual({
+      shut: ['leaf1', 'leaf2', 'leaf3', 'leaf4', 'leaf5'],
+      isComplete: false,
+    })
+  })
+})
+
 it.each(['leaf0', 'leaf7'])('skips the churn of a large network to find a cause on %s', async (culprit) => {
   const history = createHistory(NOW - 60 * MINUTE)
   for (let i = 0; i < 60; i++) history.add(NOW - 60 * MINUTE, `leaf${i}`, { link: port('swp1') })
