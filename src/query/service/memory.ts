@@ -1,6 +1,7 @@
 /** Keeps netqd small on a small network, and fast on a large one. */
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
 import { collectGarbage } from '../../base/platform/daemon/idle-memory.ts'
 import { optimizeOnlyHotCode } from '../../base/platform/daemon/optimization.ts'
 import { loadMallocControl } from '../../base/platform/native/malloc.ts'
@@ -56,22 +57,31 @@ export class CollectionPacer {
   }
 }
 
+/** Returns a counter that this thread shares with the thread that started it, and with those that it starts. */
+function shareCounter(name: string): Int32Array {
+  const counter =
+    (getEnvironmentData(name) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4))
+  setEnvironmentData(name, counter)
+  return counter
+}
+
 const pacer = new CollectionPacer(performance.now())
-let nodeCount = 0
+/** The main thread counts the nodes, and each worker thread decides on its own collections. */
+const nodeCount = shareCounter('netqd node count')
 let keptBytes = 0
 let compactionDueAt = performance.now() + COMPACTION_DELAY_MS.first
 let compactedBytes = 0
 let control: (() => void) | undefined
 let controlTimer: NodeJS.Timeout | undefined
 
-export const isNetworkLarge = (): boolean => nodeCount > MAX_SMALL_NODES
+export const isNetworkLarge = (): boolean => nodeCount[0]! > MAX_SMALL_NODES
 
 export const isProcessSmall = (): boolean =>
   !isNetworkLarge() && process.memoryUsage.rss() < LARGE_PROCESS_BYTES
 
 export function noteNodeCount(count: number): void {
   const wasLarge = isNetworkLarge()
-  nodeCount = count
+  nodeCount[0] = count
   // A thread that starts meanwhile would have the slow settings of a small process.
   if (isNetworkLarge() && !wasLarge) control?.()
   else scheduleMemoryControl()

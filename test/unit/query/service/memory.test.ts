@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { Worker } from 'node:worker_threads'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { CollectionPacer, isProcessSmall, noteNodeCount } from '../../../../src/query/service/memory.ts'
 
@@ -10,6 +12,24 @@ it.each([
   onTestFinished(() => rss.mockRestore())
   noteNodeCount(nodes)
   expect(isProcessSmall()).toBe(isSmall)
+})
+
+it('tells a running worker thread that the network has become large', async () => {
+  noteNodeCount(14)
+  const source = new URL('../../../../src/query/service/memory.ts', import.meta.url)
+  const script = `
+    const { parentPort } = require('node:worker_threads')
+    import('${source}').then(({ isNetworkLarge }) =>
+      parentPort.on('message', () => parentPort.postMessage(isNetworkLarge())))`
+  const worker = new Worker(script, { eval: true })
+  onTestFinished(() => worker.terminate())
+  const ask = () => {
+    worker.postMessage('')
+    return once(worker, 'message')
+  }
+  expect(await ask()).toEqual([false])
+  noteNodeCount(100)
+  expect(await ask()).toEqual([true])
 })
 
 it('forced collections wait for the start to end, and then take at most MAX_COLLECTION_SHARE of the time', () => {
