@@ -57,7 +57,7 @@ export class CollectionPacer {
   }
 }
 
-/** Returns a counter that this thread shares with the thread that started it, and with those that it starts. */
+/** Returns a counter that the main thread shares with its workers. */
 function shareCounter(name: string): Int32Array {
   const counter =
     (getEnvironmentData(name) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4))
