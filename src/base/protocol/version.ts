@@ -60,7 +60,10 @@ export const PROTOCOL_VERSIONS = {
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.wakeUps
+export const PROTOCOL_VERSION = 23
+
+/** The oldest protocol that this build works with: that of release 0.5.0. */
+export const MIN_PROTOCOL_VERSION = 22
 
 /**
  * Returns the protocol version of a server, a store or an agent.
