@@ -5,7 +5,6 @@ import { ReplacedServerSilencer } from '../access/logins/replaced-server.ts'
 import { tendServerAgents } from '../access/logins/server-agents.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
 import { FileWatcher } from '../base/platform/daemon/file-watcher.ts'
-import { PROTOCOL_VERSIONS } from '../base/protocol/version.ts'
 import { openLocalStore } from '../cluster/api/core/forward-to-master.ts'
 import { encryptSafetyCopies, readBackupRecipients } from '../cluster/backup/encryption.ts'
 import { removeOrphanedTempFiles } from '../cluster/backup/temp-redis.ts'
@@ -220,10 +219,9 @@ function startLoginLoops(
   const silencer = new ReplacedServerSilencer((host, server) =>
     notifier.changeWindows.openForReplacedServer(host, server),
   )
-  const canMasterEnroll = () => {
-    const master = observer.last && findMasterReport([...collectReports(observer.last.view).values()])
-    return (master?.protocol ?? 0) >= PROTOCOL_VERSIONS.serverJoin
-  }
+  const hasMaster = () =>
+    observer.last !== undefined &&
+    findMasterReport([...collectReports(observer.last.view).values()]) !== undefined
   const { agentSecret, agentToken, agentStatus, nodeIdentity } = deps.paths
   startLoop(
     deps,
@@ -234,7 +232,7 @@ function startLoginLoops(
         self,
         fingerprint: identity.fingerprint,
         silencer,
-        canMasterEnroll,
+        hasMaster,
         openStore: () => openLocalStore(control),
         write: (edit) => editLogins(control, edit),
         audit: (event) => audit.record(event),

@@ -41,8 +41,6 @@ import {
 
 export interface SilenceApiDeps extends NotifierApiDeps {
   resolvePerson(request: IncomingMessage): string
-  /** Returns true if every server answers, and can read the author of a silence. */
-  canStoreAuthor(): Promise<boolean>
   /** Runs an audited change if the token has the scope `silence`. Throws ApiError otherwise. */
   runWithToken(
     call: { token: string; address: string; action: string; request: object },
@@ -92,9 +90,7 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   const now = Date.now()
   const window = resolveWindow(request, now)
   const { comment } = request
-  // A plain silence must work during an upgrade. The audit log has its author in any case.
-  const hasAuthor = Boolean(comment) || window.from > now || (await deps.canStoreAuthor())
-  const silence = { rule, ...window, ...(comment && { comment }), ...(hasAuthor && { by }) }
+  const silence = { rule, ...window, ...(comment && { comment }), by }
   const { result: entry } = await deps.editSettings((sections, _, settledNow) => {
     const added = appendSilence(sections, silence, now, settledNow)
     requireSilenceLimit(sections)

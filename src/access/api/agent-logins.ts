@@ -2,7 +2,6 @@ import type { FastifyInstance } from 'fastify'
 import { serveRoute } from '../../base/http/serve-route.ts'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import {
   type MasterForwardDeps,
@@ -10,7 +9,6 @@ import {
   writeSetting,
   writeSettingOnMaster,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { revokeAgentRoute } from '../../settings/enrollment/routes.ts'
 import { agentLoginRoute, type LoginEdit, type LoginEditResult } from '../definitions/agent-login.ts'
 
@@ -28,7 +26,6 @@ export async function editLogins(
 export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, agentLoginRoute, ({ input }) => editLogins(deps, { do: 'grant', ...input }))
   serveRoute(server, revokeAgentRoute, async ({ input: { hostname }, body }, reply) => {
-    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
     const { revoked = [] } = await writeSetting(deps, 'logins', {
       do: 'revoke',
       host: normalizeHostname(hostname),

@@ -8,11 +8,7 @@ import type { RequestFlags } from '../../base/protocol/route.ts'
 import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
-import {
-  type ClusterPollResult,
-  findWritableServer,
-  pollForMaster,
-} from '../../cluster/api/core/cluster-poll.ts'
+import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import { type MasterForwardDeps, openLocalStore } from '../../cluster/api/core/forward-to-master.ts'
 import { emitFinalSteps } from '../../cluster/api/core/progress.ts'
@@ -24,9 +20,8 @@ import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import type { ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
 import { writeScalarSetting } from '../../settings/framework/server/scalar-settings.ts'
 import { readAccessSetting } from '../../settings/read-access/schema.ts'
-import { requireReadAccessSupport } from '../../settings/read-access/section.ts'
 import { storeAccessSetting } from '../../settings/store-access/schema.ts'
-import { listHostsWithoutLogin, listServersWithoutLogins } from '../../settings/store-access/section.ts'
+import { listHostsWithoutLogin } from '../../settings/store-access/section.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../definitions/read-access.ts'
@@ -76,7 +71,7 @@ export async function hardenCluster(
   if (redis?.role !== 'master' && !redis?.linkUp) throw new ApiError(apiErrors.create('settings-outdated'))
   const store = await openLocalStore(deps)
   const settings = await readAccessSettings(store)
-  const obstacles = settings.storeAccess === 'open' ? await findLoginObstacles(store, poll) : []
+  const obstacles = settings.storeAccess === 'open' ? await findLoginObstacles(store) : []
   const changes = CHANGES.filter(
     ({ key, from }) => settings[key] === from && (key !== 'storeAccess' || obstacles.length === 0),
   )
@@ -94,7 +89,6 @@ export async function hardenCluster(
   for (const step of found) emit(step)
   if (lockouts.length > 0 && found.length === 0) emit(progressSteps.create('no-lockouts-found'))
   for (const step of lockouts.flatMap((part) => part.unknown)) emit(step)
-  requireReadAccessSupport(poll)
   for (const step of obstacles) emit(step)
   const finish = (code: 'hardened' | 'already-hardened') =>
     emitFinalSteps(
@@ -112,10 +106,8 @@ export async function hardenCluster(
   return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('harden-incomplete'))
 }
 
-/** Agents of release 0.2.0 keep reporting after `harden`, so store access stays open while there are any. */
-async function findLoginObstacles(store: StoreHandle, poll: ClusterPollResult): Promise<ProgressStep[]> {
-  const servers = listServersWithoutLogins(poll)
-  if (servers.length > 0) return [progressSteps.create('servers-without-logins', { servers })]
+/** Every agent keeps reporting after `harden`, so store access stays open while one cannot log in. */
+async function findLoginObstacles(store: StoreHandle): Promise<ProgressStep[]> {
   const hosts = await listHostsWithoutLogin(store)
   return hosts.length > 0 ? [progressSteps.create('hosts-without-login', truncateHostList(hosts))] : []
 }

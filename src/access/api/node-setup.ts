@@ -5,11 +5,9 @@ import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { WARNING_HEADER } from '../../base/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { openLocalStore, replyWithCommandResults } from '../../cluster/api/core/forward-to-master.ts'
 import { findServedScript, formatPastedLine } from '../../cluster/api/core/pasted-line.ts'
-import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { findReachableAddress, saveReachableAddress } from '../../cluster/peers/reachable-address.ts'
 import type { EnrollmentToken } from '../../settings/enrollment/schema.ts'
 import { createEnrollmentToken } from '../../settings/enrollment/section.ts'
@@ -33,8 +31,6 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
     if (address === undefined) throw new ApiError(apiErrors.create('own-address-unknown'))
     const script = findServedScript(deps.paths, INSTALL_SCRIPT)
     if (!script) throw new ApiError(apiErrors.create('no-downloads'))
-    // An older master would let the token work forever.
-    await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
     const { choice: enrollment } = await readEnrollmentSettings(await openLocalStore(deps))
     const created = Date.now()
     const name = `setup-${randomBytes(3).toString('hex')}`

@@ -7,7 +7,6 @@ import {
   toSecurityFindingJson,
 } from '../../base/messages/security-findings.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
@@ -17,7 +16,6 @@ import {
   openLocalStore,
   replyFromLocalStore,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { evaluateClusterKey } from '../../cluster/control/decide/key-rotation.ts'
 import { classifyCertificate } from '../../cluster/definitions/installed-certificate.ts'
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
@@ -25,7 +23,7 @@ import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
 import { readAuditForwarding } from '../../settings/audit-syslog/server/handlers.ts'
 import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
 import { getClearTextMode } from '../../settings/clear-text/section.ts'
-import { listServersWithoutReadAccess, listUnreachableMembers } from '../../settings/read-access/section.ts'
+import { listUnreachableMembers } from '../../settings/read-access/section.ts'
 import { listUnconfirmedServers } from '../../settings/store-access/section.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
@@ -66,10 +64,8 @@ async function findStoredWeaknesses(
     findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
   if (readAccess === 'open') findings.push(create('open-read-access'))
   if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
-  const withoutLogins = listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins)
   if (storeAccess === 'open') findings.push(create('open-store-access'))
-  else if (withoutLogins.length > 0) findings.push(create('store-access-ignored', { servers: withoutLogins }))
-  const unconfirmed = listUnconfirmedServers(poll).filter((ip) => !withoutLogins.includes(ip))
+  const unconfirmed = listUnconfirmedServers(poll)
   if (storeAccess === 'enrolled' && unconfirmed.length > 0)
     findings.push(create('store-access-unconfirmed', { servers: unconfirmed }))
   const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
@@ -91,17 +87,13 @@ async function findStoredWeaknesses(
   if (recipients.length === 0) findings.push(create('backups-not-encrypted'))
   else if (withPlainCopies.length > 0)
     findings.push(create('unencrypted-backups-remain', { servers: withPlainCopies }))
-  const withPlainHistory = poll.reports.filter(hasUnencryptedHistory).map(({ ip }) => ip)
+  const withPlainHistory = poll.reports
+    .filter(({ backups }) => backups?.unencryptedHistory)
+    .map(({ ip }) => ip)
   if (recipients.length > 0 && withPlainHistory.length > 0)
     findings.push(create('unencrypted-history-remains', { servers: withPlainHistory }))
   return [...findings, ...findAuditWeaknesses(await readAuditForwarding(deps))]
 }
-
-/** A release that does not report the count encrypts no history backup. */
-const hasUnencryptedHistory = ({ backups }: ServerReport): boolean =>
-  backups?.unencryptedHistory === undefined
-    ? backups?.history?.last !== undefined
-    : backups.unencryptedHistory > 0
 
 function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForwarding>>): SecurityFinding[] {
   if (!forwarding) return [create('audit-not-forwarded')]
@@ -113,7 +105,6 @@ function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForw
 }
 
 function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
-  const old = listServersWithoutReadAccess(poll.reports)
   const unreachable = listUnreachableMembers(poll)
   const { state = 'current', exposedTo: formerMembers = [] } = evaluateClusterKey(poll) ?? {}
   const unrestarted = poll.reports.filter(({ outdated }) => outdated?.length).map(({ ip }) => ip)
@@ -122,7 +113,6 @@ function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
     ...(formerMembers.length > 0 ? [create('cluster-key-exposed', { formerMembers })] : []),
     ...(formerMembers.length === 0 && state !== 'current' ? [create('key-rotation-unfinished')] : []),
     ...(unrestarted.length > 0 ? [create('redis-not-restarted', { servers: unrestarted })] : []),
-    ...(old.length > 0 ? [create('servers-outdated', { servers: old })] : []),
     ...(unreachable.length > 0 ? [create('servers-unchecked', { servers: unreachable })] : []),
   ]
 }

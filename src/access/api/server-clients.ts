@@ -5,7 +5,7 @@ import type { ClusterPollResult } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import { anonymousReadersRoute } from '../../query/definitions/routes.ts'
 import { listClearTextClients } from '../../settings/clear-text/section.ts'
-import { listMembers, listServersWithoutReadAccess } from '../../settings/read-access/section.ts'
+import { listMembers } from '../../settings/read-access/section.ts'
 import {
   anonymousReadersSchema,
   MAX_CLEAR_TEXT_CLIENTS,
@@ -38,11 +38,8 @@ export function fetchClusterClients(
   deps: LocalClientsDeps & Pick<AdminCommandDeps, 'peers'>,
   poll: ClusterPollResult,
 ): Promise<(ServerClients & { readonly server: string })[]> {
-  const old = listServersWithoutReadAccess(poll.reports)
-  const fetchClients = async (server: string) => {
-    if (old.includes(server)) throw new Error('it runs an older release')
-    return server === deps.self || !deps.peers ? listLocalClients(deps) : deps.peers.listClients(server)
-  }
+  const fetchClients = async (server: string) =>
+    server === deps.self || !deps.peers ? listLocalClients(deps) : deps.peers.listClients(server)
   const toProblems = (error: unknown) => ({
     clearTextProblem: errorMessage(error),
     anonymousProblem: errorMessage(error),

@@ -8,8 +8,7 @@ const RETRY_INTERVAL_MS = 1000
 
 interface ServerAgentDeps extends OwnAgentDeps {
   readonly silencer: ReplacedServerSilencer
-  /** False while the master runs a release that cannot enroll a server's agent. */
-  canMasterEnroll(): boolean
+  hasMaster(): boolean
   openStore(): Promise<StoreHandle>
 }
 
@@ -22,7 +21,7 @@ export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
   if (!observed) return RETRY_INTERVAL_MS
   const { store, members, isListed, isMaster, requiresLogins } = observed
   if (requiresLogins) await tendLogins(deps, observed)
-  if (isListed && members.length > 1 && deps.canMasterEnroll()) await enrollOwnAgent(deps, store, observed)
+  if (isListed && members.length > 1 && deps.hasMaster()) await enrollOwnAgent(deps, store, observed)
   await deps.silencer.update(store, observed, isMaster)
   return deps.silencer.getDelayMs()
 }

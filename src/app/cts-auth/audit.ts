@@ -5,8 +5,7 @@ import type { SpooledAuditEntry } from '../../access/definitions/audit.ts'
 import { AUDIT_CATEGORIES } from '../../access/definitions/audit-events.ts'
 import { untilAborted } from '../../base/platform/daemon/background-loop.ts'
 import { startLoop } from '../../base/platform/daemon/daemon.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
-import { type MasterForwardDeps, writeSettingOnMaster } from '../../cluster/api/core/forward-to-master.ts'
+import { writeSettingOnMaster } from '../../cluster/api/core/forward-to-master.ts'
 import { collectReports, findMasterReport } from '../../cluster/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../../cluster/control/decide/types.ts'
 import type { ServerReport } from '../../cluster/definitions/server-report.ts'
@@ -24,23 +23,14 @@ export function createAuditRecorder(
   { self }: LocalServer,
   getControl: () => ControlLoop,
 ): AuditRecorder {
-  const write = async (entries: readonly SpooledAuditEntry[]) =>
-    writeAuditEntries(getControl(), findMaster(getControl()), entries)
+  const write = async (entries: readonly SpooledAuditEntry[]) => {
+    const master = findMaster(getControl())
+    if (!master) throw new Error('there is no master')
+    await writeSettingOnMaster(getControl(), master.ip, 'audit', { do: 'append', entries })
+  }
   const audit = new AuditRecorder({ self, log, spoolPath: paths.auditSpool, write })
   shutdownHooks.add('audit log', () => audit.close())
   return audit
-}
-
-/** Stores entries on the master. Rejects if there is none, or if it is of a release without an audit log. */
-export async function writeAuditEntries(
-  deps: Omit<MasterForwardDeps, 'view'>,
-  master: ServerReport | undefined,
-  entries: readonly SpooledAuditEntry[],
-): Promise<void> {
-  if (!master) throw new Error('there is no master')
-  if (master.protocol < PROTOCOL_VERSIONS.accessControl)
-    throw new Error(`the master ${master.ip} runs an older release`)
-  await writeSettingOnMaster(deps, master.ip, 'audit', { do: 'append', entries })
 }
 
 /**

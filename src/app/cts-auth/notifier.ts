@@ -3,9 +3,6 @@ import type { AuditRecorder } from '../../access/audit/recorder.ts'
 import { startLoop } from '../../base/platform/daemon/daemon.ts'
 import { FileWatcher } from '../../base/platform/daemon/file-watcher.ts'
 import type { ClusterView } from '../../base/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
-import { pollCluster } from '../../cluster/api/core/cluster-poll.ts'
-import { listOlderServers, requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { runTokenChange } from '../../cluster/api/core/token-change.ts'
 import { fetchClusterView } from '../../cluster/api/status/cluster-view.ts'
 import { type DutyStatus, selectReportedDuties } from '../../detect/definitions/alerts/duties.ts'
@@ -15,7 +12,6 @@ import { registerSilenceRoutes, type SilenceApiDeps } from '../../notifier/silen
 import { readNotifierSilenceSeconds, readNotifierStatus } from '../../notifier/status-file.ts'
 import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/store/master-proxy.ts'
 import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
-import { guardSettingsProtocol } from '../../notifier/store/protocol-guard.ts'
 import { NotifierSettingsSync } from '../../notifier/store/settings-sync.ts'
 import { editNotifierSettings } from '../../settings/notifier/server/editor.ts'
 import { registerNotifierEditRoute } from '../../settings/notifier/server/handlers.ts'
@@ -64,11 +60,8 @@ export function createNotifierSettings(
     createLocalMasterStore(await notifierStore.store(), () => flusher.commit())
   const master = async (clusterView: ClusterView) => {
     const ip = requireMasterAddress(clusterView)
-    const masterStore =
-      ip === self || !peers
-        ? await openLocalStore()
-        : createRemoteMasterStore((request) => peers.notifier(ip, request))
-    return guardSettingsProtocol(masterStore, (version) => requireProtocol({ controller }, version))
+    if (ip === self || !peers) return openLocalStore()
+    return createRemoteMasterStore((request) => peers.notifier(ip, request))
   }
   const deps: NotifierApiDeps = {
     paths,
@@ -102,13 +95,6 @@ export function createNotifierSettings(
       registerSilenceRoutes(api, {
         ...deps,
         resolvePerson,
-        async canStoreAuthor() {
-          const [{ reports }, { servers }] = await Promise.all([pollCluster({ controller }), view()])
-          return (
-            reports.length >= servers.length &&
-            listOlderServers(reports, PROTOCOL_VERSIONS.maintenance).length === 0
-          )
-        },
         runWithToken: (call, change) => runTokenChange({ controller, local, audit }, 'silence', call, change),
       })
     },

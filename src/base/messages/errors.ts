@@ -340,11 +340,6 @@ const conflicts = {
     (f) =>
       `This setting is not supported by the release on ${f.servers.join(', ')}. Nothing was changed. Upgrade all servers first.`,
   ),
-  'baseline-unsupported': defineMessage(
-    { server: safeNameSchema },
-    (f) =>
-      `The master, ${f.server}, runs a release of netq that has no baseline. Nothing was changed. Upgrade it first.`,
-  ),
   'change-open': defineMessage(
     { name: safeTextSchema },
     (f) =>

@@ -19,7 +19,6 @@ const HARMLESS_STEP_CODES: readonly string[] = [
   'enrollment-lockout',
   'no-lockouts-found',
   'readers-observed-since',
-  'servers-without-logins',
   'hosts-without-login',
   'harden-dry-run',
 ]

@@ -640,11 +640,6 @@ export const progressSteps = defineCatalog({
     (f) =>
       `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Decommission any that is gone.`,
   ),
-  'servers-without-logins': defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Left out: set store-access enrolled, until ${joinWithAnd(f.servers)} can be reached and run netq 0.3.0.`,
-  ),
   'store-access-still-open': fixedMessage(
     'Store access is STILL OPEN: anyone with the key prefix can read and change telemetry. When that step is possible, run again: netq config ts harden',
   ),

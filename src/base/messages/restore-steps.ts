@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { toPrintable } from '../text/format/table.ts'
 import { defineMessage, fixedMessage } from './catalog.ts'
-import { nameListSchema, optionalField, safeNameSchema } from './schemas.ts'
+import { optionalField, safeNameSchema } from './schemas.ts'
 
 /** Not limited like other texts, because the plan names every record. */
 const recordNamesSchema = z.string().transform(toPrintable)
@@ -32,11 +32,6 @@ export const restoreSteps = {
   ),
   'settings-passed-over': fixedMessage(
     "To take the backup's settings in place of the kept ones, including deleted ones, add replace-settings after the file.",
-  ),
-  'settings-need-upgrade': defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Warning: the release on ${f.servers.join(', ')} cannot restore every setting. Upgrade all servers first, or set the kept ones by hand.`,
   ),
   'restore-goes-live': fixedMessage(
     'Warning: this cluster will notify the channels, poll the devices and run the probes that it takes from the backup. To practice on a spare server, add drill after the file.',

@@ -29,11 +29,6 @@ export const securityFindings = defineCatalog({
   'open-store-access': fixedMessage(
     'Store access is open. Anyone with the key prefix, which is in every unencrypted backup and on every former server, can read and change telemetry.',
   ),
-  'store-access-ignored': defineMessage(
-    servers,
-    (f) =>
-      `Store access is not enforced on ${f.servers.join(', ')}, whose release lets anyone with the key prefix in.`,
-  ),
   'store-access-unconfirmed': defineMessage(
     servers,
     (f) => `Store access is set to enrolled, but that is not confirmed on ${f.servers.join(', ')}.`,
@@ -104,11 +99,6 @@ export const securityFindings = defineCatalog({
   'audit-forwarded-in-clear': fixedMessage(
     'The audit log is forwarded without TLS. An attacker on the path can read or change its entries.',
   ),
-  'servers-outdated': defineMessage(
-    servers,
-    (f) =>
-      `Servers of an older release: ${f.servers.join(', ')}. They answer queries from anyone, whatever the read access setting.`,
-  ),
   'servers-unchecked': defineMessage(
     servers,
     (f) => `Servers that cannot be reached, and were not checked: ${f.servers.join(', ')}.`,
@@ -130,7 +120,6 @@ const REMEDIES: Readonly<
   'open-read-access': ['weak', 'netq set read-access enrolled'],
   'open-enrollment': ['weak', 'netq set enrollment token'],
   'open-store-access': ['weak', 'netq set store-access enrolled'],
-  'store-access-ignored': ['weak', 'upgrade netq-agent and netq-ts on them'],
   'store-access-unconfirmed': ['unknown', 'netq config ts show server'],
   'clear-text-permitted': ['weak', 'netq set clear-text refused'],
   'clear-text-unconfirmed': ['unknown', 'netq show clear-text'],
@@ -157,7 +146,6 @@ const REMEDIES: Readonly<
   'audit-not-forwarded': ['weak', FORWARD_AUDIT_COMMAND],
   'audit-forwarding-fails': ['weak', 'restore the syslog server, and verify with: netq show audit-syslog'],
   'audit-forwarded-in-clear': ['weak', FORWARD_AUDIT_COMMAND],
-  'servers-outdated': ['weak', 'upgrade the packages netq-agent and netq-ts on them'],
   'servers-unchecked': ['unknown', 'netq config ts show server'],
   'settings-unreadable': ['unknown', 'netq config ts show server config'],
 }

@@ -66,6 +66,13 @@ export const PROTOCOL_VERSION = 23
 export const MIN_PROTOCOL_VERSION = 22
 
 /**
+ * Returns true if this build works with a server or an agent. A higher version than its own is no error.
+ * @param declared the version in its message; release 0.1.0 sends none
+ */
+export const isSupportedProtocol = (declared: unknown): boolean =>
+  typeof declared === 'number' && declared >= MIN_PROTOCOL_VERSION
+
+/**
  * Returns the protocol version of a server, a store or an agent.
  * @param declared the version in its message; builds before protocol 3 send none
  * @param hasProtocol2Field whether the message has a field that protocol 1 never sends

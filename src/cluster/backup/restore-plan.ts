@@ -23,8 +23,6 @@ export interface PlanRequest {
   readonly current: PrefixedStore
   readonly backup: PrefixedStore
   readonly mode: RestoreMode
-  /** True if a server of release 0.3.0 or earlier may do the swap. */
-  readonly hasOlderServer: boolean
 }
 
 export interface PlanEntry {
@@ -62,7 +60,7 @@ async function planItem(request: PlanRequest, item: RestoreItem): Promise<Outcom
 }
 
 async function planScalar(request: PlanRequest, setting: ScalarSetting): Promise<Outcome> {
-  const { current, backup, mode, hasOlderServer } = request
+  const { current, backup, mode } = request
   const read = ({ redis, prefix }: PrefixedStore) =>
     readScalarSetting({ redis, keys: buildStoreKeys(prefix) }, setting)
   const [here, saved] = await Promise.all([read(current), read(backup)])
@@ -71,7 +69,7 @@ async function planScalar(request: PlanRequest, setting: ScalarSetting): Promise
   const { field, hash } = setting.wire
   const [stored, mark] = await current.redis.hmget(`${current.prefix}c:${hash}`, field, `${field}-chosen`)
   const isUnmarkedChoice = stored !== null && stored !== setting.initial
-  const isKept = mark !== null || (!isChoiceAlwaysMarked(setting) && (isUnmarkedChoice || hasOlderServer))
+  const isKept = mark !== null || (!isChoiceAlwaysMarked(setting) && isUnmarkedChoice)
   return isKept
     ? { action: 'kept', detail: `${here}; the backup has ${saved}`, isPassedOver: true }
     : { action: 'adopted', detail: `from ${here} to ${saved}` }

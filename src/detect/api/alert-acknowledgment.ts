@@ -4,13 +4,11 @@ import type { AuditRecorder } from '../../access/audit/recorder.ts'
 import { serveRoute } from '../../base/http/serve-route.ts'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
   writeSetting,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../cluster/api/core/require-protocol.ts'
 import { runTokenChange } from '../../cluster/api/core/token-change.ts'
 import { alertIdSchema, commentSchema } from '../definitions/alerts/acknowledgment.ts'
 import {
@@ -93,7 +91,6 @@ async function editAcknowledgment(
   const comment = commentSchema.safeParse(request.comment ?? '').data
   if (comment === undefined)
     throw new ApiError(apiErrors.create('bad-alert-comment', { maxChars: MAX_COMMENT_CHARS }))
-  await requireProtocol(deps, verb === 'accept' ? PROTOCOL_VERSIONS.maintenance : PROTOCOL_VERSIONS.alerts)
   const acknowledgment: AlertAcknowledgment = {
     user,
     time: Date.now(),

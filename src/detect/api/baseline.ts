@@ -5,7 +5,6 @@ import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../cluster/api/core/deps.ts'
 import {
@@ -59,8 +58,6 @@ export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRo
 export async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
   const master = findWritableServer(await pollForMaster(deps))
   if (!master) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
-  if (master.protocol < PROTOCOL_VERSIONS.baseline)
-    throw new ApiError(apiErrors.create('baseline-unsupported', { server: master.ip }))
   const peers = master.ip === deps.self ? undefined : deps.peers
   const outcome = await (peers ? peers.editBaseline(master.ip, command) : editBaselineLocally(deps, command))
   if ('problem' in outcome) throw new ApiError(apiErrors.create('baseline-not-edited', outcome))

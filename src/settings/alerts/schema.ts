@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 
 export const alertNotificationsSetting = defineScalarSetting({
@@ -24,8 +23,6 @@ export const alertNotificationsSetting = defineScalarSetting({
     choices: { on: 'One per alert', off: 'One per network event' },
   },
   guide: 'guides/alerts.md',
-  // The notifier of an older release would ignore the setting once its server became the master.
-  requiredProtocol: PROTOCOL_VERSIONS.alerts,
   invalidCode: 'bad-alert-notifications',
   describeChange: (value) => [{ code: `alert-notifications-${value}`, facts: {} }],
   wire: {
@@ -78,5 +75,4 @@ export const flapHoldSetting = defineScalarSetting({
     },
   },
   guide: 'guides/alerts.md',
-  requiredProtocol: PROTOCOL_VERSIONS.watermarks,
 })

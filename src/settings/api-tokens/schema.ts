@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
@@ -53,15 +52,6 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   maxRecords: 100,
   routes: apiTokenRoutes,
   hasToken: true,
-  requiredProtocol: (token) => {
-    if (token.scopes?.includes('configure')) return PROTOCOL_VERSIONS.configuration
-    if (token.scopes?.includes('change')) return PROTOCOL_VERSIONS.changeGate
-    if (token.scopes?.some((scope) => scope === 'accept' || scope === 'silence'))
-      return PROTOCOL_VERSIONS.maintenance
-    if (token.scopes?.some((scope) => scope === 'acknowledge' || scope === 'metrics'))
-      return PROTOCOL_VERSIONS.alerts
-    return isRestrictedToken(token) ? PROTOCOL_VERSIONS.accessControl : PROTOCOL_VERSIONS.initial
-  },
   codes: { taken: 'token-taken', full: 'many-tokens', unknown: 'no-token', deleted: 'api-token-deleted' },
   parseRequest(base, { scopes, forMs }: ApiTokenRequest) {
     if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-token-name'))

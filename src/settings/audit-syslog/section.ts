@@ -1,19 +1,14 @@
 /** The configuration file does not have this setting, because an API token may apply a file. */
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { parseCertificates } from '../../base/text/net/certificates.ts'
 import { isUnicastAddress } from '../../base/text/net/unicast.ts'
 import { readAuditState } from '../../store/read/audit-log.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { type AuditSyslog, auditSyslogSchema } from './schema.ts'
 
-export async function setAuditSyslog(
-  { requireProtocol, write }: EditContext,
-  body: unknown,
-): Promise<AuditSyslog> {
+export async function setAuditSyslog({ write }: EditContext, body: unknown): Promise<AuditSyslog> {
   const syslog = parseAuditSyslog(body)
-  await requireProtocol(PROTOCOL_VERSIONS.accessControl)
   await write('audit', { do: 'forward', syslog })
   return syslog
 }

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { containsPrivateKey, isAgeRecipient } from '../../base/text/parse/age-keys.ts'
@@ -27,8 +26,6 @@ export const backupRecipientSetting: NamedSettingDefinition<BackupRecipient> = {
   schema: namedRecordSchema.extend({ recipient: z.string().refine(isAgeRecipient) }),
   maxRecords: 100,
   routes: backupRecipientRoutes,
-  // An older server would keep writing plaintext.
-  requiredProtocol: () => PROTOCOL_VERSIONS.accessControl,
   codes: {
     taken: 'backup-recipient-taken',
     full: 'many-backup-recipients',

@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 
 export const flowLearningSetting = defineScalarSetting({
@@ -16,5 +15,4 @@ export const flowLearningSetting = defineScalarSetting({
     help: 'Agents report which TCP services are in use.',
   },
   guide: 'guides/flows.md',
-  requiredProtocol: PROTOCOL_VERSIONS.flows,
 })

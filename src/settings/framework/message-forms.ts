@@ -1,7 +1,7 @@
 /** The wording that the messages of several settings share. */
 
 import { defineMessage, fixedMessage } from '../../base/messages/catalog.ts'
-import { nameListSchema, safeTextSchema } from '../../base/messages/schemas.ts'
+import { safeTextSchema } from '../../base/messages/schemas.ts'
 
 export const NAME_RULE =
   'must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit'
@@ -32,13 +32,6 @@ export const defineDuplicateName = (noun: string, plural: string, keyword: strin
 export const defineTooMany = (plural: string, keyword: string) =>
   fixedMessage(
     `The limit of 100 ${plural} has been reached. Nothing was changed. To delete one: netq del ${keyword} <name>`,
-  )
-
-export const defineUnverifiedRestriction = (what: string) =>
-  defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Cannot restrict ${what} while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
   )
 
 export const nameFacts = { name: safeTextSchema }

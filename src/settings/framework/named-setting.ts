@@ -71,8 +71,6 @@ export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> 
 export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord>
   extends SettingStorage<T> {
   readonly routes: RecordRoutes
-  /** Returns the protocol version that the servers need in order to honor a record. */
-  requiredProtocol?(record: T): number
   /** Returns the record's hostname patterns, which may be label selectors. */
   listHostPatterns?(record: T): readonly string[]
   readonly codes: {

@@ -44,8 +44,6 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly guide: string
   /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
-  /** Refuses a change while any server has an older protocol. A master without the setting always does. */
-  readonly requiredProtocol?: number
   /** If true, a change wakes the control loop, which applies it to Redis and Sentinel. */
   readonly wakesControlLoop?: true
   /** Replace the messages `bad-setting` and `setting-changed`, and the text of `show`. */

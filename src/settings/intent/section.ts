@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
 import { readIntent } from '../../store/settings/read.ts'
@@ -91,12 +90,10 @@ function dateRules(rules: readonly IntentRule[], previous: readonly IntentRule[]
 
 /** Replaces all rules. None deletes the intent. */
 export async function replaceIntent(
-  { openStore, requireProtocol, write }: EditContext,
+  { openStore, write }: EditContext,
   rules: readonly IntentRule[],
 ): Promise<void> {
   if (rules.length === 0) return void (await write('intent', { text: '' }))
-  // An older server would take such a rule for a ping, or for all packets.
-  if (rules.some(({ protocol, probe }) => protocol ?? probe)) await requireProtocol(PROTOCOL_VERSIONS.flows)
   const dated = JSON.stringify(dateRules(rules, await readIntent(await openStore()), Date.now()))
   // The master's size limit also counts the start times, which are optional.
   await write('intent', { text: dated.length > MAX_CHECK_INPUT_CHARS ? JSON.stringify(rules) : dated })

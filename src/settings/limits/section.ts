@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
 import type { FunctionCall } from '../framework/configuration-edit.ts'
 import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
@@ -106,7 +105,6 @@ function requireLimitTable(limit: LimitName, requested: unknown): string {
 }
 
 /** Overrides a limit or, without an amount, restores its default. */
-export async function setLimit({ requireProtocol, write }: EditContext, edit: LimitEdit): Promise<void> {
-  if (edit.name === 'audit-days') await requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
+export async function setLimit({ write }: EditContext, edit: LimitEdit): Promise<void> {
   await write('limit', edit)
 }

@@ -1,16 +1,10 @@
 import { z } from 'zod'
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
-import { defineUnverifiedRestriction } from '../framework/message-forms.ts'
 import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from './modes.ts'
 
-export const readAccessErrors = {
-  ...withHttpStatus(400, {
-    'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
-  }),
-  ...withHttpStatus(409, {
-    'read-access-unverified': defineUnverifiedRestriction('read access'),
-  }),
-}
+export const readAccessErrors = withHttpStatus(400, {
+  'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
+})
 
 export const readAccessResults = {
   'read-access-set': defineMessage(
@@ -18,6 +12,6 @@ export const readAccessResults = {
     (f) => `Read access is now ${f.mode}: ${READ_ACCESS_DESCRIPTIONS[f.mode]}.`,
   ),
   'nodes-need-token': fixedMessage(
-    'To create a token: netq add api-token <name>. To enter it on a node: sudo netq config add api-token. Nodes with netq 0.1.0 can no longer run queries.',
+    'To create a token: netq add api-token <name>. To enter it on a node: sudo netq config add api-token.',
   ),
 }

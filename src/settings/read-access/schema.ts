@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 import { READ_ACCESS_MODES } from './modes.ts'
 
@@ -15,7 +14,6 @@ export const readAccessSetting = defineScalarSetting({
     example: 'enrolled',
   },
   guide: 'operations/access.md',
-  requiredProtocol: PROTOCOL_VERSIONS.accessControl,
   invalidCode: 'bad-read-access',
   describeChange: (mode) => [
     { code: 'read-access-set', facts: { mode } },

@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto'
 import { checkProvider } from '../../access/auth/sso/provider.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { parseCertificates } from '../../base/text/net/certificates.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
@@ -52,7 +51,6 @@ export async function setSso(
 ): Promise<{ setting: SsoSetting; isReplacement: boolean }> {
   const previous = await readNamedRecord(await context.openStore(), ssoSetting, SSO_RECORD_NAME)
   const options = parseSsoOptions(body, previous)
-  await context.requireProtocol(PROTOCOL_VERSIONS.logins)
   await checkProvider(options).catch((error: Error) => Promise.reject(refuse(error.message)))
   const setting = { name: SSO_RECORD_NAME, created: Date.now(), by, ...options, revision: randomUUID() }
   if (!(await replaceRecord(context, ssoSetting, setting, previous)))

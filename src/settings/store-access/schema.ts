@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
 
 /** Who may use the data in Redis: any client that knows the key prefix, or only agents that log in. */
@@ -20,5 +19,4 @@ export const storeAccessSetting = defineScalarSetting({
     example: 'enrolled',
   },
   guide: 'operations/access.md',
-  requiredProtocol: PROTOCOL_VERSIONS.logins,
 })

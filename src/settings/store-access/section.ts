@@ -1,5 +1,4 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { type ClusterPollResult, pollCluster } from '../../cluster/api/core/cluster-poll.ts'
@@ -8,7 +7,6 @@ import {
   openLocalStore,
   type SettingView,
 } from '../../cluster/api/core/forward-to-master.ts'
-import { listOlderServers } from '../../cluster/api/core/require-protocol.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLogins, readStoreAccess } from '../../store/settings/logins.ts'
@@ -28,20 +26,12 @@ export async function listHostsWithoutLogin(store: StoreHandle): Promise<string[
   return hosts.filter((host) => needsLogin(host) && !logins.has(host)).sort(naturalCompare)
 }
 
-/** Lists the servers that are not known to enforce the setting. */
-export const listServersWithoutLogins = (poll: ClusterPollResult): string[] => [
-  ...listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins),
-  ...listUnreachableMembers(poll),
-]
-
 /** Lists the servers that do not report that their Redis refuses anonymous clients. */
 export const listUnconfirmedServers = ({ reports }: ClusterPollResult): string[] =>
   reports.filter(({ redis }) => redis?.storeAccess !== 'enrolled' || redis.isStillOpen).map(({ ip }) => ip)
 
-/** Throws ApiError if requiring logins would cut off an agent, or a server might not enforce it. */
+/** Throws ApiError if requiring logins would cut off an agent. */
 async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
-  const servers = listServersWithoutLogins(await pollCluster(deps))
-  if (servers.length > 0) throw new ApiError(apiErrors.create('store-access-unverified', { servers }))
   const store = await openLocalStore(deps)
   if ((await readStoreAccess(store)) === 'enrolled') return
   const hosts = await listHostsWithoutLogin(store)

@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
 import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { parseDuration } from '../../base/text/parse/time.ts'
@@ -170,7 +169,6 @@ export async function updateRule(
 
 /** Deletes a rule, or resets a default one. */
 export async function deleteRule(context: EditContext, name: string): Promise<CommandResult> {
-  await context.requireProtocol(PROTOCOL_VERSIONS.alerts)
   const isDefault = findDefaultRule(name) !== undefined
   if (!(await deleteRecord(context, thresholdSetting, name)))
     throw new ApiError(apiErrors.create(isDefault ? 'default-tca' : 'no-tca', { name }))

@@ -163,10 +163,6 @@ test('harden changes nothing while a server cannot be reached, and says what is 
   const { status, out } = await ts('harden yes')
   expect(status).toBe(1)
   expect(out).toContain(`Unknown: ${address} cannot list its anonymous readers`)
-  expect(await ts('set read-access token')).toMatchObject({
-    status: 1,
-    err: expect.stringContaining(address),
-  })
   expect(await listFindings()).toEqual(
     expect.arrayContaining(['weak open-enrollment', 'unknown servers-unchecked']),
   )

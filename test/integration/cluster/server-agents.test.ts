@@ -27,13 +27,13 @@ function createServer(n: number, host: string, servers = [toAddress(1)]) {
   const secret = writeNewAgentSecret(paths.agentSecret)
   new NodeIdentityPublisher({ paths, host, log: console as never }).publish(secret)
   replaceFile(paths.agentStatus, JSON.stringify({ servers }))
-  const tend = (canMasterEnroll = true) =>
+  const tend = (hasMaster = true) =>
     tendServerAgents({
       paths,
       self: toAddress(n),
       fingerprint: Array(32).fill(`0${n}`).join(':'),
       silencer,
-      canMasterEnroll: () => canMasterEnroll,
+      hasMaster: () => hasMaster,
       openStore: async () => ({ redis: store.admin, keys }),
       write: (edit) => writeLoginEdit(call, edit),
       audit: () => {},

@@ -6,7 +6,6 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { createLog } from '../../../src/base/platform/log.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
-import { PROTOCOL_VERSIONS } from '../../../src/base/protocol/version.ts'
 import { compileGlob, convertGlobToRegex } from '../../../src/base/text/parse/glob.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
@@ -17,7 +16,6 @@ import { findSilence, routeEvent } from '../../../src/notifier/dispatch/routing.
 import { registerSilenceRoutes } from '../../../src/notifier/silence-api.ts'
 import { createLocalMasterStore } from '../../../src/notifier/store/master-proxy.ts'
 import type { NotifierStore } from '../../../src/notifier/store/notifier-store.ts'
-import { guardSettingsProtocol } from '../../../src/notifier/store/protocol-guard.ts'
 import { SettingsCache } from '../../../src/notifier/store/settings-cache.ts'
 import { NotifierSettingsSync, readNotifierSettings } from '../../../src/notifier/store/settings-sync.ts'
 import { listRegexMatches } from '../../../src/settings/notifier/rule-problems.ts'
@@ -32,8 +30,6 @@ let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
 let reader: LocalStoreReader
 let api: FastifyInstance
-/** That of the oldest server in the fake cluster. */
-let protocol: number
 const commands = buildCommands([])
 const directory = mkdtempSync(join(tmpdir(), 'silence-'))
 const paths = resolvePaths(directory)
@@ -51,9 +47,6 @@ beforeAll(async () => {
     await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
     await redis.admin.call('FCALL', 'netq_apply', 0, host, 'bb', 0, 1, Date.now(), port)
   }
-  const requireProtocol = async (version: number) => {
-    if (version > protocol) throw new Error('upgrade first')
-  }
   const deps = {
     paths,
     log,
@@ -61,14 +54,9 @@ beforeAll(async () => {
     local: { store: async () => store, reader: () => reader },
     services: { running: async () => undefined },
     view: async () => ({ formed: false }),
-    master: async () =>
-      guardSettingsProtocol(
-        createLocalMasterStore(store, async () => {}),
-        requireProtocol,
-      ),
+    master: async () => createLocalMasterStore(store, async () => {}),
     editSettings: (edit) => editNotifierSettings(deps, edit),
     resolvePerson: () => 'root',
-    canStoreAuthor: async () => protocol >= PROTOCOL_VERSIONS.maintenance,
   } as never
   api = Fastify().setErrorHandler((error: Error, _, reply) => reply.send(`Refused: ${error.message}`))
   registerNotifierRoutes(api, deps)
@@ -80,7 +68,6 @@ afterAll(async () => {
   rmSync(directory, { recursive: true })
 })
 beforeEach(async () => {
-  protocol = PROTOCOL_VERSIONS.maintenance
   await redis.admin.del(buildStoreKeys(redis.secrets.prefix).settings)
   rmSync(directory, { recursive: true })
   mkdirSync(dirname(paths.netqConfig), { recursive: true })
@@ -204,16 +191,6 @@ test.each(['silence leaf01 for 1h', `${ADD} silence hostname leaf01 for 1h`])(
     expect([await isSilenced('leaf01', ahead - 10_000), await isSilenced('leaf01')]).toEqual([true, false])
   },
 )
-
-test('an older server gets only the keys that it knows', async () => {
-  protocol = PROTOCOL_VERSIONS.initial
-  await netq('silence leaf* for 1h')
-  for (const rest of [`from ${START} for 1h`, 'for 1h comment x'])
-    expect(await netq(`silence leaf01 ${rest}`)).toBe('Refused: upgrade first')
-  expect(JSON.parse((await store.settings()).text)).toEqual({
-    'notifier-silences': [{ name: 'silence-1', rule: { hostname: 'leaf.*' }, until: expect.any(String) }],
-  })
-})
 
 test.each(['a*', 'a.b', 'a?b', '[!a]*', '[a-c]1', 'a[', '[!]', '[]a]1', '[^a]1', 'a+'])(
   'the glob %s keeps its meaning as a stored rule',

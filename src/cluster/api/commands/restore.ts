@@ -11,7 +11,6 @@ import { errorMessage } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { RequestFlags, RouteInput } from '../../../base/protocol/route.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { formatSiUnits } from '../../../base/text/format/units.ts'
 import { backupRecipientSetting } from '../../../settings/backup-recipients/schema.ts'
 import { READ_ACCESS_MODES } from '../../../settings/read-access/modes.ts'
@@ -35,14 +34,12 @@ import {
   type ClusterPollResult,
   createDeadlineCheck,
   findWritableServer,
-  pollCluster,
   pollClusterFor,
   pollForMaster,
 } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
-import { listOlderServers, requireProtocol } from '../core/require-protocol.ts'
 import { requireDrillState } from './drill.ts'
 import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
@@ -82,7 +79,6 @@ export async function restoreBackup(
   emit(progressSteps.create('reading', { path }))
   const master = await requireIdleMaster(deps)
   await requireDrillState(deps, mode)
-  if (mode !== 'data') await requireProtocol(deps, PROTOCOL_VERSIONS.recovery)
   const tempRedis = TempRedis.create(deps.paths)
   const id = `${deps.self}-${randomUUID()}`
   const history = new HistoryRestore(deps.paths, id, emit)
@@ -210,19 +206,15 @@ async function describeItems(
   { prefix }: StoreSummary,
   mode: RestoreMode,
 ): Promise<ProgressStep[]> {
-  const servers = listOlderServers((await pollCluster(deps)).reports, PROTOCOL_VERSIONS.recovery)
   const current = { redis: await deps.local.redis(), prefix: deps.controller.secrets.prefix }
-  const hasOlderServer = servers.length > 0
-  const plan = await planRestore({ current, backup: { redis: backup, prefix }, mode, hasOlderServer })
+  const plan = await planRestore({ current, backup: { redis: backup, prefix }, mode })
   const steps: ProgressStep[] = RESTORE_ACTIONS.flatMap((action) => {
     const items = plan
       .filter((entry) => entry.action === action)
       .map(({ name, detail }) => ({ name, ...(detail !== '' && { detail }) }))
     return items.length > 0 ? progressSteps.create('restore-plan', { action, items }) : []
   })
-  if (hasOlderServer) steps.push(progressSteps.create('settings-need-upgrade', { servers }))
-  else if (plan.some(({ isPassedOver }) => isPassedOver))
-    steps.push(progressSteps.create('settings-passed-over'))
+  if (plan.some(({ isPassedOver }) => isPassedOver)) steps.push(progressSteps.create('settings-passed-over'))
   const goesLive = plan.some(
     ({ name, action }) =>
       CONTACTING_SETTINGS.includes(name) && (action === 'adopted' || action === 'replaced'),
@@ -274,14 +266,12 @@ function proposeRestore(
 /** Opens the master's staging area: directly if this server is the master, otherwise through its cts-auth. */
 async function openStage(
   { self, local, peers, state, controller }: RestoreDeps,
-  { ip, protocol }: ServerReport,
+  { ip }: ServerReport,
 ): Promise<RestoreStagingTarget> {
   if (ip === self) {
     const { prefix } = controller.secrets
     return new LocalRestoreStaging(await local.redisWithLongTimeout(), prefix, state.desired?.formed === true)
   }
-  if (protocol < PROTOCOL_VERSIONS.localAdministration)
-    throw new Error(`${ip} runs an older version of netq: upgrade it first`)
   return new RemoteRestoreStaging(peers!, ip)
 }
 

@@ -1,18 +1,16 @@
 import type { CommandResult } from '../../../base/messages/command-results.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { isLabelSelector } from '../../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../../query/definitions/store-reader.ts'
 import { describeSelectors, requireValidSelector } from '../../../settings/labels/selectors.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'
-import { requireProtocol } from './require-protocol.ts'
 
 export const readAgents = (deps: LocalStoreDeps): Promise<AgentRecord[]> =>
   new LocalStoreReader({ get: () => openLocalStore(deps) }).agents()
 
 /**
  * Checks the hostname patterns of a setting before it is stored, and describes what its selectors select.
- * Throws ApiError if one is malformed, or if an older server would take it for a hostname and match nothing.
+ * Throws ApiError if one is malformed.
  */
 export async function checkHostPatterns(
   deps: LocalStoreDeps,
@@ -20,6 +18,5 @@ export async function checkHostPatterns(
 ): Promise<CommandResult[]> {
   if (!patterns.some(isLabelSelector)) return []
   for (const pattern of patterns) requireValidSelector(pattern)
-  await requireProtocol(deps, PROTOCOL_VERSIONS.labels)
   return describeSelectors(patterns, await readAgents(deps))
 }

@@ -51,7 +51,7 @@ export function registerStatusRoutes(server: FastifyInstance, deps: StatusRouteD
     const { mine: localReport, peers, reports } = await pollCluster(deps)
     const rows = buildServerConfigRows(localReport, peers)
     const pending = listPendingChanges(reports)
-    const access = await fetchReadAccessStatus(deps, reports)
+    const access = await fetchReadAccessStatus(deps)
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending), ...access }
     const text = formatServerConfigTable(rows) + formatReadAccessStatus(access)
     return reply.type('text/plain').send(text + formatPendingChanges(pending, Date.now()))

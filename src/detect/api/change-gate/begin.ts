@@ -1,11 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { createNodeMatcher } from '../../../base/text/net/node-selector.ts'
 import { openLocalStore, writeSetting } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import { snapshotSetting } from '../../../settings/snapshots/schema.ts'
 import { readNamedRecord, readNamedRecords } from '../../../store/settings/read.ts'
@@ -26,7 +24,6 @@ export async function beginChange(
 ): Promise<CommandResult[]> {
   const { silence: silenceMs, ...request } = parseChangeRequest(beginRequestSchema, body)
   const { name, nodes } = request
-  await requireProtocol(deps, PROTOCOL_VERSIONS.changeGate)
   const agents = await readAgents(deps)
   const unmatched = nodes?.split(',').find((pattern) => !agents.some(createNodeMatcher(pattern)))
   if (unmatched) throw createChangeRefusal(`No node matches ${unmatched}. See: netq show agents`)

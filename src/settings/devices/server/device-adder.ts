@@ -2,10 +2,8 @@ import { callRoute } from '../../../base/http/client/call-route.ts'
 import { formatServiceCommand } from '../../../base/platform/daemon/container.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
@@ -88,9 +86,7 @@ export class DeviceAdder {
     this.stored = stored
   }
 
-  /** Throws ApiError if a server's release has no devices. */
   static async open(deps: DeviceDeps, by: string): Promise<DeviceAdder> {
-    await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
     const store = await openLocalStore(deps)
     const [{ credentials, devices }, agentHosts] = await Promise.all([
       readDevicesWithCredentials(store),
@@ -233,8 +229,6 @@ export class DeviceAdder {
     const created = chooseLaterTime(Date.now(), [credential, previous])
     const { fingerprint, jumpFingerprint } = test
     const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
-    // An older poller would connect directly.
-    if (endpoint.jump) await requireProtocol(this.deps, PROTOCOL_VERSIONS.configuration)
     const device = { name, created, by, ...endpoint, ...pin, credential: credential.name }
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.

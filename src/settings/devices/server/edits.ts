@@ -3,10 +3,8 @@
  * has not seen the address or the fingerprint that the other edit stored.
  */
 
-import { isDeepStrictEqual } from 'node:util'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../base/text/net/jump-host.ts'
@@ -14,7 +12,7 @@ import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readCredentials, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import type { NamedSettingRecord } from '../../framework/named-setting.ts'
 import type { EditContext } from '../../framework/server/section.ts'
-import { type Credential, isSnmpLogin, type Login, MAX_CREDENTIALS } from '../credential.ts'
+import { type Credential, type Login, MAX_CREDENTIALS } from '../credential.ts'
 import { isTokenDevice, toHeldDevice } from '../device-hold.ts'
 import { describeLoginMismatch, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
@@ -31,9 +29,6 @@ export async function putCredential(
   login: Login,
 ): Promise<CommandResult[]> {
   const { name } = base
-  await context.requireProtocol(PROTOCOL_VERSIONS[isSnmpLogin(login) ? 'devices' : 'commandDrivers'])
-  // An older master would drop it.
-  if ('enable' in login) await context.requireProtocol(PROTOCOL_VERSIONS.configuration)
   const store = await context.openStore()
   const users = (await readDevices(store)).filter((device) => listUsedCredentials(device).includes(name))
   for (const device of users) {
@@ -42,9 +37,6 @@ export async function putCredential(
     if (mismatch) throw new ApiError(apiErrors.create('bad-credential', { problem }))
   }
   const previous = (await readCredentials(store)).filter((credential) => credential.name === name)
-  // An older poller would not hold them.
-  if (users.some(isTokenDevice) && !isDeepStrictEqual(previous[0]?.login, login))
-    await context.requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
   const created = chooseLaterTime(base.created, [...previous, ...users])
   const credential = { ...base, created, login }
   const { outcome, others } = await context.write('devices', { do: 'put-credential', credential })
@@ -66,7 +58,6 @@ function describeHeldDevices(names: readonly string[], known: readonly Device[])
 }
 
 export async function deleteCredential(context: EditContext, name: string): Promise<void> {
-  await context.requireProtocol(PROTOCOL_VERSIONS.devices)
   const { outcome, others } = await context.write('devices', { do: 'del-credential', name })
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-credential', { name }))
   if (outcome === 'USED') {
@@ -76,7 +67,6 @@ export async function deleteCredential(context: EditContext, name: string): Prom
 }
 
 export async function deleteDevice(context: EditContext, name: string): Promise<void> {
-  await context.requireProtocol(PROTOCOL_VERSIONS.devices)
   const { outcome } = await context.write('devices', { do: 'del-device', name })
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-device', { name }))
 }
@@ -94,7 +84,6 @@ export async function acceptDevice(
     throw new ApiError(apiErrors.create('device-not-held', { name }))
   const parsed = typed === undefined ? undefined : parseDeviceFingerprint(previous.driver, typed)
   if (parsed && 'problem' in parsed) throw refuse(parsed.problem)
-  await context.requireProtocol(PROTOCOL_VERSIONS.commandDrivers)
   const created = chooseLaterTime(Date.now(), [previous, credential])
   // A first fingerprint is accepted as a routine, which says nothing about the address that a token chose.
   const isReleased = typed === undefined || previous.isHeld === true

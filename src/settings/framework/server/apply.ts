@@ -6,7 +6,6 @@ import type { AuditActor } from '../../../access/definitions/audit-events.ts'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import type { Logger } from '../../../base/platform/log.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { toSafeJson } from '../../../base/text/format/json.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { openLocalStore, replyFromLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
@@ -95,13 +94,10 @@ async function applyRequest(
   author: Pick<PlanInputs, 'by' | 'isAdministrator'>,
   actor: AuditActor,
 ): Promise<ApplyResult> {
-  await context.requireProtocol(PROTOCOL_VERSIONS.configuration)
   const agentHosts = [...(await readAgentHosts(await context.openStore()))]
   const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
   const plan = await runTask<ConfigurationPlan>({ request, inputs })
   const { result, edit } = plan
-  // An older poller would not hold them.
-  if (result.held.length > 0) await context.requireProtocol(PROTOCOL_VERSIONS.tokenGuards)
   if (!(await commitPlan(deps, context, plan, actor)))
     throw new EditConflictError(apiErrors.create('configuration-outdated'))
   const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)

@@ -6,7 +6,6 @@ import {
   openLocalStore,
   writeSetting,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { EditConflictError, type EditContext } from './section.ts'
 
 const DEFAULT_MAX_ATTEMPTS = 10
@@ -32,7 +31,6 @@ export function editSection<Result>(
 ): Promise<Result> {
   const context: EditContext = {
     openStore: () => openLocalStore(deps),
-    requireProtocol: (version) => requireProtocol(deps, version),
     write: (kind, write) => writeSetting(deps, kind, write),
   }
   const run = () => retryOnConflict(() => edit(context), maxAttempts)

@@ -13,7 +13,6 @@ import {
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { changeSetting } from '../../../detect/definitions/change-gate/storage.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
@@ -33,7 +32,6 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
     serveRoute(server, setting.routes.add, async (request, reply) => {
       const base = buildNamedRecord(deps, request.raw, request.input.name)
       const record = setting.parseRequest(base, request.body)
-      await requireProtocol(deps, setting.requiredProtocol?.(record))
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
       const digest = token && toApiTokenField(token, record)

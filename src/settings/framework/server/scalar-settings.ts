@@ -8,7 +8,6 @@ import {
   replyWithCommandResults,
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readScalarSetting } from '../../../store/settings/scalar.ts'
 import { scalarSettingHooks } from '../../generated/handlers.ts'
 import type { ScalarSetting } from '../scalar-setting.ts'
@@ -22,7 +21,6 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
     const hooks = scalarSettingHooks.find((candidate) => candidate.name === name)
     const { requireReady, fetchView = () => fetchValueView(deps, setting) } = hooks ?? {}
     serveRoute(server, setting.routes.set, async ({ body, input: value }, reply) => {
-      await requireProtocol(deps, setting.requiredProtocol)
       await requireReady?.(deps, value)
       await writeScalarSetting(deps, setting, value)
       const results = setting.describeChange?.(value) ?? [

@@ -87,9 +87,7 @@ export interface Section<T = unknown> {
 export interface EditContext {
   /** Opens the local replica, which may lag behind the master. */
   openStore(): Promise<StoreHandle>
-  /** Throws ApiError if a server has an older protocol. */
-  requireProtocol(version: number): Promise<void>
-  /** Sends a write to the master, in the format that the releases with this setting accept. */
+  /** Sends a write to the master. */
   write<K extends SettingKind>(kind: K, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
 }
 

@@ -2,13 +2,11 @@ import type { FastifyInstance } from 'fastify'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import type { CommandResult } from '../../../base/messages/command-results.ts'
 import type { AdminRoute, RouteInput } from '../../../base/protocol/route.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import {
   type MasterForwardDeps,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   addLabels,
@@ -40,7 +38,6 @@ export function registerLabelRoutes(server: FastifyInstance, deps: MasterForward
 }
 
 async function saveEdit(deps: MasterForwardDeps, edit: LabelEdit): Promise<readonly CommandResult[]> {
-  await requireProtocol(deps, PROTOCOL_VERSIONS.labels)
   const change = async (stored: StoredLabels) => edit({ stored, agents: await readAgents(deps) })
   // A playbook labels many nodes at once.
   return editSection(deps, (context) => changeLabels(context, change), { queue: 'labels' })

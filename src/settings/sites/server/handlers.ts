@@ -4,13 +4,11 @@ import { type RouteRequest, serveRoute } from '../../../base/http/serve-route.ts
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import type { RouteInput } from '../../../base/protocol/route.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { API_TOKEN_PATTERN } from '../../../base/text/net/api-token.ts'
 import { parseFingerprintPrefix } from '../../../base/text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../base/text/net/ip.ts'
 import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
@@ -37,7 +35,6 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
         'Its name must be 1 to 32 letters, digits, dots, dashes or underscores, other than all and local',
       )
     const body = request.input
-    await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
     const sites = await readNamedRecords(await openLocalStore(deps), siteSetting)
     return { base, body, sites, previous: sites.find(({ name }) => name === base.name) }
   }

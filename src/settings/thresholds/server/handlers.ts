@@ -3,11 +3,9 @@ import { serveRoute } from '../../../base/http/serve-route.ts'
 import { type CommandResult, commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { queryWarnings } from '../../../base/messages/query-warnings.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { checkHostPatterns, readAgents } from '../../../cluster/api/core/host-patterns.ts'
-import { requireProtocol } from '../../../cluster/api/core/require-protocol.ts'
 import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
@@ -22,7 +20,6 @@ import { addRule, deleteRule, updateRule } from '../section.ts'
 /** Registers `netq add tca` and `netq del tca`. netqd answers `netq show tca`. */
 export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   serveRoute(server, addThresholdRoute, async ({ input: request, raw }, reply) => {
-    await requireProtocol(deps, PROTOCOL_VERSIONS.alerts)
     requireChannels(request.channels ?? [], await readIntegrationNames(await openLocalStore(deps)))
     const selections = await checkHostPatterns(
       deps,

@@ -1,5 +1,4 @@
-import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { beginChange } from '../../../../src/detect/api/change-gate/begin.ts'
 import { endChange } from '../../../../src/detect/api/change-gate/end.ts'
 import type { ChangeGateDeps } from '../../../../src/detect/api/change-gate/records.ts'
@@ -62,12 +61,9 @@ it('reuses the name of a change that passed, but not of one that is open with ot
   expect(await list()).toEqual(changes)
 })
 
-it('stores nothing if the silence is refused, or a server is older', async () => {
+it('stores nothing if the silence is refused', async () => {
   await expect(begin({ silence: '1h' })).rejects.toThrow('needs `nodes`')
   await expect(begin({ nodes: 'leaf01', silence: '1h' })).rejects.toThrow('Too many silences')
-  store.master.protocol = PROTOCOL_VERSIONS.maintenance
-  onTestFinished(() => void Object.assign(store.master, { protocol: PROTOCOL_VERSION }))
-  await expect(begin()).rejects.toMatchObject({ reason: { code: 'upgrade-required' } })
   expect(await list()).toEqual([])
 })
 

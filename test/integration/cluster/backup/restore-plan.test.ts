@@ -23,12 +23,11 @@ let keys: ReturnType<typeof buildStoreKeys>
 
 const call = (name: string, ...args: (string | number)[]) => store.admin.call('FCALL', name, 0, ...args)
 const openStage = () => new LocalRestoreStaging(store.admin, prefix, false)
-const plan = (mode: RestoreMode, hasOlderServer = false) =>
+const plan = (mode: RestoreMode) =>
   planRestore({
     current: { redis: store.admin, prefix },
     backup: { redis: backup.admin, prefix },
     mode,
-    hasOlderServer,
   })
 
 async function restore(mode: RestoreMode = 'data'): Promise<void> {
@@ -233,13 +232,6 @@ describe('settings', () => {
     expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'alert-severity']))
     await restore()
     expect(await store.admin.hmget(keys.cluster, 'probes', 'alert-severity')).toEqual(['on', 'fixed'])
-  })
-
-  test('the plan promises no setting that an older master would leave out', async () => {
-    await backup.admin.hset(keys.cluster, 'probes', 'on')
-    expect(await plan('data', true)).toContainEqual(
-      expect.objectContaining({ name: 'probes', action: 'kept' }),
-    )
   })
 
   test("replaced notifier settings are a newer version, without the lost receivers' cursors", async () => {

@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { errorToProblem } from '../../../../src/base/messages/error-http.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { registerBaselineRoutes } from '../../../../src/detect/api/baseline.ts'
 import type { BaselineEditReply } from '../../../../src/detect/definitions/baseline.ts'
@@ -112,10 +112,4 @@ test('a command that changes nothing says why', async () => {
     throw new Error('out of memory')
   })
   await expectUnchanged('learn baseline', 3, /netqd on the master gave no result/)
-  report.protocol = PROTOCOL_VERSIONS.alerts
-  await expectUnchanged(
-    'learn baseline',
-    1,
-    /The master, 10.0.0.5, runs a release of netq that has no baseline/,
-  )
 })

@@ -16,7 +16,6 @@ import { createLog } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
 import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/notifier-store.ts'
-import { guardSettingsProtocol } from '../../../../src/notifier/store/protocol-guard.ts'
 import {
   decideSyncAction,
   NotifierSettingsSync,
@@ -24,7 +23,6 @@ import {
 } from '../../../../src/notifier/store/settings-sync.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
-import { createSelfSigned } from '../../../support/notifier/certificate.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
 
@@ -222,30 +220,4 @@ test('a bug during a sync is logged with its stack and shown as an internal erro
   await settingsSync.sync(store, () => Promise.reject(new TypeError('view is undefined')))
   expect(settingsSync.errors).toEqual([expect.stringContaining('internal error')])
   expect(logged.at(-1)).toMatch(/^view is undefined \[at /)
-})
-
-test.each([
-  ['Alertmanager', 'notifier-integrations: [{name: a, type: alertmanager, urls: ["http://127.0.0.1:1"]}]'],
-  [
-    'a CA',
-    `notifier-integrations: [{name: a, type: slack, webhook: "https://127.0.0.1:1", ca: ${JSON.stringify(createSelfSigned().cert)}}]`,
-  ],
-  ['an https proxy', 'netq-notifier: {proxy: "https://127.0.0.1:1"}'],
-])('%s in netq.yml waits until all servers are upgraded', async (_, yml) => {
-  const { keeper: settingsSync } = servers[0]!
-  let protocol = 6
-  const requireProtocol = async (version: number) => {
-    if (version > protocol) throw new Error('upgrade first')
-  }
-  const syncFile = async (text: string) => {
-    write(0, text)
-    await settingsSync.sync(store, async () => guardSettingsProtocol(await open(), requireProtocol))
-    return { version: (await store.settings()).version, errors: settingsSync.errors }
-  }
-  expect(await syncFile(filters('a'))).toEqual({ version: 1, errors: [] })
-  expect(await syncFile(yml)).toEqual({ version: 1, errors: [expect.stringContaining('upgrade first')] })
-  protocol = 7
-  expect(await syncFile(yml)).toEqual({ version: 2, errors: [] })
-  protocol = 6
-  expect(await syncFile(`${filters('b')}${yml}`)).toEqual({ version: 3, errors: [] })
 })

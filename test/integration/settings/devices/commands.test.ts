@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { MAX_DEVICES } from '../../../../src/settings/devices/schema.ts'
 import { readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
@@ -151,16 +150,6 @@ describe("a token's device", () => {
     await netq(`${add} jump none force`)
     expect(await readStates()).toEqual(['pending'])
   })
-
-  test('keeps its credential while the poller of an older server would ignore the hold', async () => {
-    await addAsToken({ driver: 'snmp', credential: 'campus' })
-    store.master.protocol = PROTOCOL_VERSIONS.configuration
-    onTestFinished(() => void Object.assign(store.master, { protocol: PROTOCOL_VERSION }))
-    expect((await netq('add credential campus snmp-v2c community other')).err).toContain(
-      'Upgrade all servers',
-    )
-    expect(await readCredentials(store.handle)).toMatchObject([{ login: { community: SECRET } }])
-  })
 })
 
 describe('add device', () => {
@@ -223,13 +212,6 @@ describe('add device', () => {
     const result = await netq(['add device', address, 'credential campus', ...options, 'force'].join(' '))
     expect(result).toMatchObject({ status: 1, err: expect.stringContaining(problem) })
     expect(poller.requests).toEqual([])
-  })
-
-  test('needs a release with devices on every server', async () => {
-    store.master.protocol = PROTOCOL_VERSIONS.devices - 1
-    onTestFinished(() => void Object.assign(store.master, { protocol: PROTOCOL_VERSION }))
-    for (const line of ['add device 10.1.0.1 credential campus', 'add credential x snmp-v2c community y'])
-      expect((await netq(line)).err).toContain('Upgrade all servers first')
   })
 })
 

@@ -1,8 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { scrapeStore } from '../../../../src/query/metrics/scrape.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
@@ -128,17 +127,4 @@ test('a selector that matches no node never looks like a good result', async () 
     'Warning: no node',
   )
   expect(await netq('config ts add label leef* role=leaf')).toMatchObject({ status: 1 })
-})
-
-test('labels and stored selectors wait until no server has an older release', async () => {
-  store.master.protocol = PROTOCOL_VERSIONS.alerts
-  onTestFinished(() => void Object.assign(store.master, { protocol: PROTOCOL_VERSION }))
-  for (const line of [
-    'config ts add label leaf01 role=leaf',
-    'config ts add suppression s check bgp hostname role=leaf',
-    'config ts add validation v type bgp every 1h hostnames leaf01,role=leaf',
-    'add tca event_id TCA_CPU_UTILIZATION_UPPER scope role=leaf threshold 90',
-  ])
-    expect(await netq(line), line).toMatchObject({ status: 1, err: expect.stringContaining(store.master.ip) })
-  expect(await netq('config ts add suppression s check bgp hostname leaf*')).toMatchObject({ status: 0 })
 })

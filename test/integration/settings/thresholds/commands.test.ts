@@ -1,5 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { buildReplaceEdit } from '../../../../src/settings/framework/registry.ts'
 import { THRESHOLD_EVENT_IDS } from '../../../../src/settings/thresholds/events.ts'
 import { thresholdSetting } from '../../../../src/settings/thresholds/schema.ts'
@@ -113,18 +112,6 @@ test('a default rule can be changed, deactivated and reset, but not deleted', as
   expect(await show(DISK)).toMatchObject({ default: false, active: false, threshold: 98, recovery: 90 })
   expect((await netq(`del tca tca_id ${DISK}`)).out).toContain('Reset the default rule')
   expect(await show(DISK)).toMatchObject({ default: true, active: true, threshold: 95 })
-})
-
-test('rules are refused while a server has an older protocol', async () => {
-  store.master.protocol = PROTOCOL_VERSIONS.accessControl
-  onTestFinished(() => {
-    store.master.protocol = PROTOCOL_VERSION
-  })
-  expect(await netq(`add tca event_id ${CPU} threshold 90`)).toMatchObject({
-    status: 1,
-    err: expect.stringContaining('10.0.0.6'),
-  })
-  expect(await readStored()).toEqual([])
 })
 
 test.each([

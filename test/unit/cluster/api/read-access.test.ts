@@ -1,24 +1,20 @@
 import { expect, it } from 'vitest'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { createAdminApi } from '../../../../src/cluster/api/admin-server.ts'
 import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
 import { registerScalarSettingRoutes } from '../../../../src/settings/framework/server/scalar-settings.ts'
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 
-/** The admin API of a master whose peer C runs release 0.1.0, over a fake store that cannot be written. */
-function createMixedClusterApi(
+/** The admin API of a master, over a fake store that cannot be written. */
+function createClusterApi(
   readAccess: string | null,
   local: Partial<ServerReport> = {},
   auditState = {},
   recipients: readonly object[] = [],
   storeAccess: string | null = null,
 ) {
-  const reports = [
-    member(B, { redis: following(A), protocol: PROTOCOL_VERSIONS.accessControl }),
-    member(C, { redis: following(A), protocol: PROTOCOL_VERSIONS.localAdministration }),
-  ]
+  const reports = [member(B, { redis: following(A) }), member(C, { redis: following(A) })]
   const fields: Record<string, string | null> = {
     id: 'c',
     'read-access': readAccess,
@@ -39,8 +35,7 @@ function createMixedClusterApi(
     log: createLog('test', 'error'),
     controller: {
       secrets: { prefix: '' },
-      report: async () =>
-        member(A, { redis: asMaster(), protocol: PROTOCOL_VERSIONS.accessControl, ...local }),
+      report: async () => member(A, { redis: asMaster(), ...local }),
       pollPeers: async () => new Map(reports.map((report) => [report.ip, { report }])),
     },
     local: { redis: async () => store },
@@ -61,30 +56,6 @@ function createMixedClusterApi(
   }
 }
 
-const UPGRADE_REQUIRED = `not supported by the release on ${C}. Nothing was changed.`
-
-it('read access cannot be set while a server of an older release would ignore it', async () => {
-  expect(await createMixedClusterApi(null)('/v1/read-access/set', { mode: 'enrolled' })).toContain(
-    UPGRADE_REQUIRED,
-  )
-})
-
-it('harden names a server of an older release, and changes nothing', async () => {
-  const output = await createMixedClusterApi(null)('/v1/harden', { yes: true })
-  expect(output).toContain(`Unknown: ${C} cannot list its anonymous readers: it runs an older release.`)
-  expect(output).toContain(UPGRADE_REQUIRED)
-  expect(output).toMatch(/exit 1\n$/)
-})
-
-it('a server of an older release in an enrolled cluster is shown as not enforcing it', async () => {
-  expect(await createMixedClusterApi('enrolled')('/v1/servers/config')).toContain(
-    `It is NOT enforced on ${C},`,
-  )
-  expect(await createMixedClusterApi('enrolled')('/v1/security/show')).toContain(
-    `WEAK: Servers of an older release: ${C}.`,
-  )
-})
-
 it.each([
   ['enforces it', { storeAccess: 'enrolled' }, false],
   ['still lets anonymous clients in', { storeAccess: 'enrolled', isStillOpen: true }, true],
@@ -92,8 +63,8 @@ it.each([
 ] as const)(
   'store access is confirmed only if each Redis reports it; this one %s',
   async (_, state, isUnknown) => {
-    const local = { protocol: PROTOCOL_VERSIONS.logins, redis: { ...asMaster(), ...state } }
-    const report = await createMixedClusterApi('enrolled', local, {}, [], 'enrolled')('/v1/security/show')
+    const local = { redis: { ...asMaster(), ...state } }
+    const report = await createClusterApi('enrolled', local, {}, [], 'enrolled')('/v1/security/show')
     expect(
       report.includes(`UNKNOWN: Store access is set to enrolled, but that is not confirmed on ${A}.`),
     ).toBe(isUnknown)
@@ -101,7 +72,7 @@ it.each([
 )
 
 it('the security report covers backups, certificates and the cluster key', async () => {
-  const api = createMixedClusterApi('enrolled', {
+  const api = createClusterApi('enrolled', {
     installedCertificate: { validFrom: 0, validUntil: 1000 },
     clusterKey: {
       id: 'k',
@@ -127,13 +98,12 @@ it('the security report covers backups, certificates and the cluster key', async
 it.each([
   ['has some', { history: { last: 1 }, unencryptedHistory: 1 }, true],
   ['has none', { history: { last: 1 }, unencryptedHistory: 0 }, false],
-  ['cannot encrypt them', { history: { last: 1 } }, true],
 ])(
   'the security report covers unencrypted history backups on a server that %s',
   async (_, status, isWeak) => {
     const recipient = 'age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3'
     const backups = { every: 1, since: 0, unencrypted: 0, ...status }
-    const api = createMixedClusterApi('enrolled', { backups }, {}, [
+    const api = createClusterApi('enrolled', { backups }, {}, [
       { name: 'a', recipient, created: 1, by: 'root' },
     ])
     expect((await api('/v1/security/show')).includes(`history backups remain on ${A},`)).toBe(isWeak)
@@ -148,7 +118,7 @@ it.each([
     ['audit-forwarding-fails', 'audit-forwarded-in-clear'],
   ],
 ])('the security report covers the forwarding of the audit log: %j', async (auditState, codes) => {
-  const report = await createMixedClusterApi('enrolled', {}, auditState)('/v1/security/show', { json: true })
+  const report = await createClusterApi('enrolled', {}, auditState)('/v1/security/show', { json: true })
   expect(report.match(/(?<="code":")audit-[\w-]+/g) ?? []).toEqual(codes)
 })
 
@@ -161,7 +131,7 @@ it('the security report names an unfinished key rotation, and a Redis that has n
     isRequested: false,
     unapplied: [],
   }
-  const report = (local: Partial<ServerReport>) => createMixedClusterApi(null, local)('/v1/security/show')
+  const report = (local: Partial<ServerReport>) => createClusterApi(null, local)('/v1/security/show')
   expect(await report({})).not.toMatch(/has not finished|earlier settings/)
   expect(await report({ clusterKey })).toContain('WEAK: A rotation of the cluster key has not finished.')
   expect(await report({ outdated: ['redis'] })).toContain(`still runs with earlier settings on ${A}.`)
