@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { buildLazyRows, findRowLevel } from '../../../web/lib/table/cells.ts'
@@ -14,6 +13,7 @@ import { formatTableCsv, listCsvHeads } from '../../../web/lib/table/csv.ts'
 import { humanizeField, toParameterLabel } from '../../../web/lib/table/labels.ts'
 import { toShownRecords, toSourceRecords } from '../../../web/lib/table/records.ts'
 import { groupBySubject, OTHER_SUBJECT } from '../../../web/lib/table/subjects.ts'
+import { listQueryFacts } from '../stability/queries.ts'
 
 interface Operation {
   readonly operationId: string
@@ -34,12 +34,10 @@ const queries = Object.values(paths).flatMap(({ get }) => {
 const getList = (name: string) => queries.find((query) => query.name === name)!.lists[0]!
 const listViews = (list: Schema) => [list['x-columns'] ?? [], ...Object.values(list['x-views'] ?? {})]
 
-/** The column heads that the CLI prints, as the contract test records them. */
-const cliHeads = [
-  ...readFileSync(new URL('../stability/contract.txt', import.meta.url), 'utf8').matchAll(
-    /^column ([\w-]+)(?: \w+)?: (.+)$/gm,
-  ),
-].map(([, query, head]) => ({ query, head }))
+/** The column heads that the CLI prints. */
+const cliHeads = [...(await listQueryFacts()).join('\n').matchAll(/^column ([\w-]+)(?: \w+)?: (.+)$/gm)].map(
+  ([, query, head]) => ({ query, head }),
+)
 
 describe.each(queries)('$name', ({ name, parameters, lists }) => {
   it("publishes the CLI's columns, each with a field of its records", () => {

@@ -7,14 +7,31 @@ import { listConfigFacts } from './config-output.ts'
 import { describeJson } from './describe.ts'
 import { listMetricFacts } from './metrics.ts'
 import { listQueryFacts } from './queries.ts'
+import { findProblems, parseRemovals } from './removals.ts'
 import { listRouteFacts } from './routes.ts'
 
 /*
- * contract.txt lists what programs may rely on (docs/reference/stability.md), one fact per line. A fact is
- * small enough that an addition never alters it, so any removal or change shows up as a missing line.
+ * contract.txt lists the interfaces of the last release, one fact per line. A fact is small enough that an
+ * addition never alters it, so any removal or change shows up as a missing line.
  */
-const CONTRACT_FILE = join(import.meta.dirname, 'contract.txt')
-const recorded = readFileSync(CONTRACT_FILE, 'utf8').split('\n').filter(Boolean)
+const read = (path: string) => readFileSync(join(import.meta.dirname, path), 'utf8')
+const recorded = read('contract.txt').split('\n').filter(Boolean)
+const [, newestChanges = ''] = read('../../../CHANGELOG.md').split(/^## /m)
+const isUnreleased = /^\S+ \(unreleased\)/.test(newestChanges)
+
+const INSTRUCTIONS = `This build lacks facts of the last release. Do not edit contract.txt; -u does not help.
+Restore each fact, or account for it in test/unit/stability/removed.txt:
+
+- If the manual of the last release does not show it (git grep <name> <release> -- README.md docs):
+    not in the manual: <why it goes>
+      <the fact, or the first words of several>
+
+- If that manual shows it, remove it only if users gain. Write the upgrade step in the unreleased section
+  of CHANGELOG.md, and quote a few words of it:
+    changelog: <words of the step>
+      <the fact, or the first words of several>
+
+Problems`
 
 describe('the public contract', () => {
   let current: Set<string>
@@ -30,17 +47,33 @@ describe('the public contract', () => {
     ])
   })
 
-  it('has lost nothing', () => {
-    const broken = recorded.filter((fact) => !current.has(fact))
-    expect(broken, 'Programs rely on these facts. Restore them; add new names beside the old ones').toEqual(
-      [],
-    )
-  })
+  if (isUnreleased)
+    it('has lost only what removed.txt accounts for', () => {
+      const lost = recorded.filter((fact) => !current.has(fact))
+      expect(findProblems(lost, parseRemovals(read('removed.txt')), newestChanges), INSTRUCTIONS).toEqual([])
+    })
+  else
+    it('is recorded for this release, as docs/development/releasing.md describes', async () => {
+      await expect(`${[...current].sort().join('\n')}\n`).toMatchFileSnapshot('contract.txt')
+      expect(parseRemovals(read('removed.txt')), 'Delete the entries of removed.txt').toEqual([])
+    })
+})
 
-  it('has every addition on record; to record them: npm test -- test/unit/stability -u', async () => {
-    // The snapshot includes the recorded facts, so an update cannot drop one.
-    const facts = [...new Set([...recorded, ...current])].sort()
-    await expect(`${facts.join('\n')}\n`).toMatchFileSnapshot(CONTRACT_FILE)
+describe('the account of lost facts', () => {
+  const lost = ['code error old', 'code error old .name: string']
+  const changelog = '- Match on `new` instead\n  of `old`.'
+
+  it.each([
+    ['not in the manual: unused\n  code error old', []],
+    ['changelog: `new` instead of `old`\n  code error old', []],
+    ['changelog: `newer`\n  code error old', [/no step with the words "`newer`"/]],
+    ['not in the manual: unused\n  code error old .name', [/not accounted for: code error old$/]],
+    ['not in the manual: unused\n  code error old\n  code error ol', [/"code error ol" matches no lost/]],
+    ['unused\n  code error old', [/"unused" must start with/]],
+  ])('%j', (text, problems) => {
+    expect(findProblems(lost, parseRemovals(text), changelog)).toEqual(
+      problems.map((problem) => expect.stringMatching(problem)),
+    )
   })
 })
 
