@@ -116,7 +116,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'lab/cluster/': FORMATION,
   'lab/demo/': ['cluster/server/demo', 'system/lab/demo'],
   'lab/designs/': ['system/lab/designs', 'system/lab/random'],
-  'lab/fabric/': ['system/lab/fabric', 'system/lab/outages'],
+  'lab/fabric/': ['system/lab/fabric', 'system/lab/outages', 'system/lab/wire'],
   'lab/faults/': ['system/lab/faults/'],
   'lab/kubernetes/': ['system/lab/kubernetes'],
   'lab/random/': ['system/lab/random'],

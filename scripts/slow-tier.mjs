@@ -44,7 +44,6 @@ export const SLOW_TIER = [
   'integration/notifier/silence-api',
   'integration/notifier/store/settings-sync',
   'integration/poller/commands/login-ledger',
-  'integration/poller/commands/runners',
   'integration/poller/poller',
   'integration/poller/snmp-client',
   'integration/query/access/read-authorizer',

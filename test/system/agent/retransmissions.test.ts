@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
-import { skip } from '../../../setup/skip.ts'
+import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
+import { skip } from '../../setup/skip.ts'
 
 test('reports real loss and a black hole until their repair, but no dead, slow or outside host', () => {
   const blocker = findNetworkBlocker()

@@ -2,12 +2,12 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
-import { type FaultKind, Wire } from '../../../../lab/fabric/gray/wire.ts'
-import { LabNode } from '../../../../lab/fabric/node.ts'
-import { removeFolder, runCleanups } from '../../../../lab/util/cleanup.ts'
-import { skip } from '../../../setup/skip.ts'
-import { until } from '../../../support/until.ts'
+import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
+import { type FaultKind, Wire } from '../../../lab/fabric/gray/wire.ts'
+import { LabNode } from '../../../lab/fabric/node.ts'
+import { removeFolder, runCleanups } from '../../../lab/util/cleanup.ts'
+import { skip } from '../../setup/skip.ts'
+import { until } from '../../support/until.ts'
 
 /** Sends datagrams of a count and size to the other node, which ignores them. */
 const SEND_SCRIPT = `

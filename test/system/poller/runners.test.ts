@@ -7,23 +7,23 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import ssh2 from 'ssh2'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { EapiReplay } from '../../../../lab/replay/eapi-replay.ts'
-import { REPLAY_LOGIN, type Replay } from '../../../../lab/replay/replay.ts'
-import { SshReplay } from '../../../../lab/replay/ssh-replay.ts'
+import { EapiReplay } from '../../../lab/replay/eapi-replay.ts'
+import { REPLAY_LOGIN, type Replay } from '../../../lab/replay/replay.ts'
+import { SshReplay } from '../../../lab/replay/ssh-replay.ts'
 import {
   DeviceUnreachableError,
   LoginAbortedError,
   LoginRefusedError,
   LoginWithheldError,
-} from '../../../../src/collect/driver.ts'
-import type { ShowCommand } from '../../../../src/collect/vendors/vendor.ts'
-import { EapiRunner } from '../../../../src/poller/commands/eapi-runner.ts'
-import { IdentityCheck } from '../../../../src/poller/commands/identity-check.ts'
-import type { TransportLimits } from '../../../../src/poller/commands/limits.ts'
-import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
-import { SshRunner } from '../../../../src/poller/commands/ssh-runner.ts'
-import type { UserLogin } from '../../../../src/settings/devices/credential.ts'
-import { installSystemCas } from '../../../support/notifier/certificate.ts'
+} from '../../../src/collect/driver.ts'
+import type { ShowCommand } from '../../../src/collect/vendors/vendor.ts'
+import { EapiRunner } from '../../../src/poller/commands/eapi-runner.ts'
+import { IdentityCheck } from '../../../src/poller/commands/identity-check.ts'
+import type { TransportLimits } from '../../../src/poller/commands/limits.ts'
+import { LoginGate } from '../../../src/poller/commands/login-gate.ts'
+import { SshRunner } from '../../../src/poller/commands/ssh-runner.ts'
+import type { UserLogin } from '../../../src/settings/devices/credential.ts'
+import { installSystemCas } from '../../support/notifier/certificate.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((name): ShowCommand => ({ text: `show ${name}`, format: 'text' })) as [
   ShowCommand,

@@ -7,10 +7,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import {
   encodeMonitoredAddresses,
   parseMonitoredAddresses,
-} from '../../../../src/agent/definitions/monitored-addresses.ts'
-import { RetransmissionSummary } from '../../../../src/agent/sockets/retransmission-summary.ts'
-import { TCP_STATES, visitTcpSockets } from '../../../../src/base/platform/native/tcp-sockets.ts'
-import { until } from '../../../support/until.ts'
+} from '../../../src/agent/definitions/monitored-addresses.ts'
+import { RetransmissionSummary } from '../../../src/agent/sockets/retransmission-summary.ts'
+import { TCP_STATES, visitTcpSockets } from '../../../src/base/platform/native/tcp-sockets.ts'
+import { until } from '../../support/until.ts'
 
 const TARGETS = {
   healthy: '10.0.0.2',
