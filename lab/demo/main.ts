@@ -178,7 +178,7 @@ async function runInteractive(
   // The demo is usable even if these steps fail, for example on a nearly full disk.
   const warn = (error: unknown) => process.stdout.write(`${errorMessage(error)}\n`)
   await progress.step('netq config ts backup, on each server', () => createFirstBackups(cluster)).catch(warn)
-  if (fabric) await progress.step('netq check all passes', () => waitForChecks(cluster)).catch(warn)
+  await fabric?.waitForChecks(progress).catch(warn)
   for (const command of ['config ts show server', 'show agents']) await printCommand(cluster, command)
   const { master, replica } = await findRoles(cluster)
   const failoverHints = formatHints(`Kill the master (${master.name}) and watch the failover:`, [
@@ -295,15 +295,6 @@ async function runUntilInterrupted(cluster: LabCluster, interrupted: Promise<voi
   stopBackups()
   process.stdout.write('\nStopping.\n')
   return 0
-}
-
-/** The agents report the converged network some seconds after the routers have it. */
-function waitForChecks(cluster: LabCluster): Promise<void> {
-  return until('all checks pass', async () => {
-    const { out, err, status } = await cluster.netq('ts01', 'check', 'all')
-    if (status !== 0) throw new Error(`\n${out}${err}`)
-    return true
-  })
 }
 
 function formatFabricHints(commands: { on: string; fault: string }): string {

@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { errorMessage } from '../../src/base/platform/log.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
 
 /**
@@ -9,8 +8,11 @@ import { unpackPackages } from '../util/unpack-packages.ts'
 export function unpackChrony(): string | undefined {
   try {
     return unpackPackages('chrony')
-  } catch (error) {
-    process.stderr.write(`${errorMessage(error)}. The nodes run without NTP.\n`)
+  } catch {
+    process.stderr.write(
+      'The optional package chrony could not be downloaded, so the nodes run without NTP and do not pass ' +
+        'netq check ntp.\n',
+    )
     return undefined
   }
 }

@@ -82,6 +82,18 @@ export class FabricDemo {
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
   }
 
+  /** Waits until the checks pass. The agents report the converged network some seconds after the routers. */
+  waitForChecks(progress: Progress): Promise<void> {
+    const words = ['check', 'all', ...(this.fabric.hasNtp ? [] : ['exclude', 'ntp'])]
+    return progress.step(`netq ${words.join(' ')} passes`, () =>
+      until('all checks pass', async () => {
+        const { out, err, status } = await this.cluster.netq('ts01', ...words)
+        if (status !== 0) throw new Error(`\n${out}${err}`)
+        return true
+      }),
+    )
+  }
+
   /** Makes each server's console reachable from this machine, on the loopback address at the same index. */
   publishConsoles(loopbackAddresses: readonly string[]): Promise<void> {
     const program = join(this.checkout, 'dist/fabric.js')

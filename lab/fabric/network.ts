@@ -148,12 +148,17 @@ export class FabricNetwork {
     return node
   }
 
+  /** False if chrony could not be downloaded. Known once the nodes are created. */
+  get hasNtp(): boolean {
+    return this.chrony !== undefined
+  }
+
   get configured(): ConfiguredNode[] {
     return this.topology.nodes.map((node) => ({
       node,
       neighbors: listNeighbors(this.topology, node.name),
       configuration: this.configurations.get(node.name)!,
-      hasNtp: this.chrony !== undefined,
+      hasNtp: this.hasNtp,
       others: [...this.configurations].flatMap(([name, one]) => (name === node.name ? [] : [one])),
     }))
   }
