@@ -12,9 +12,11 @@ const options = process.argv.slice(2)
 process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin'].join(delimiter)
 
 try {
-  const extras = !options.some((option) => ['--ha', '--recorded', '--start'].includes(option))
-  if (!options.includes('--help') && !options.includes('-h'))
-    await ensureSystem({ extras, fabric: options.includes('--fabric') })
+  const needsOnlyStore = options.some((option) => ['--ha', '--recorded', '--start'].includes(option))
+  /** @type {import('./tiers.mjs').Need[]} */
+  const needs = [needsOnlyStore ? 'store' : 'system']
+  if (options.includes('--fabric')) needs.push('fabric')
+  if (!options.includes('--help') && !options.includes('-h')) await ensureSystem(needs)
 } catch (error) {
   if (!(error instanceof SetupError)) throw error
   console.error(error.message)

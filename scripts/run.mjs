@@ -4,6 +4,7 @@
  */
 
 import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, bundlesAreCurrent } from './build.mjs'
@@ -14,15 +15,17 @@ import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
 import { installServer } from './install-server.mjs'
 import { ensureLdapPackages } from './ldap-packages.mjs'
 import { withLock } from './lock.mjs'
-import { installModules, modulesAreCurrent } from './modules.mjs'
+import { installModules, modulesAreCurrent, node24 } from './modules.mjs'
 import { SetupError } from './setup-error.mjs'
 import { buildSite, siteIsCurrent } from './site.mjs'
 import { selectSlowTests } from './slow-tests.mjs'
 import { SLOW_TIER } from './slow-tier.mjs'
-import { ensureSystem } from './system.mjs'
-import { DEFAULT_PATHS, findTier, listTestFiles, planTests, TIERS } from './tiers.mjs'
+import { ensureSystem, formatInstallCommand, isOnPath, listPrograms } from './system.mjs'
+import { DEFAULT_PATHS, findTier, listTestFiles, planEachTier, planTests, TIERS } from './tiers.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
+
+const VITEST = [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root]
 
 /** @type {(script: string) => (args: string[]) => Promise<number>} */
 const runs = (script) => (args) => runWithNode24(root, [join(root, script), ...args])
@@ -41,9 +44,63 @@ const testTarget = (defaults) => ({
   async run(args) {
     const plan = planTests(args, defaults)
     await setUp(plan.needs)
-    return runWithNode24(root, [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root, ...plan.args])
+    return runWithNode24(root, [...VITEST, ...plan.args])
   },
 })
+
+/**
+ * Plain `npm test`: runs the quick tests for which the programs can be installed, and names the others.
+ * @param {string[]} args
+ */
+async function testQuickly(args) {
+  const { needs } = planTests([], DEFAULT_PATHS)
+  let hasRequired = true
+  try {
+    await ensureSystem(needs)
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error
+    console.error(`${error.message}\nOnly the unit tests will run.`)
+    hasRequired = false
+  }
+  await setUp(['bundles'])
+  process.env.NETQ_TEST_QUICK = '1'
+  const excluded = SLOW_TIER.map((file) => `--exclude=${file}`)
+  const plan = planTests([...excluded, ...args], hasRequired ? DEFAULT_PATHS : ['test/unit/'])
+  const status = await runWithNode24(root, [...VITEST, ...plan.args])
+  const missing = listPrograms(needs).filter(([program]) => !isOnPath(program))
+  if (missing.length > 0) {
+    const what = hasRequired ? 'the tests that need them' : 'the integration tests and the failover test'
+    console.log(`Missing programs: ${missing.map(([program]) => program).join(', ')}. Left out: ${what}.`)
+    console.log(`To include them, run as root: ${formatInstallCommand(missing)}`)
+  }
+  return status
+}
+
+/**
+ * Runs the unit and integration tiers, or the paths in the arguments. Each tier runs where only the programs
+ * that it declares exist.
+ * @param {string[]} args
+ */
+async function testRestricted(args) {
+  if (process.getuid?.() !== 0) throw new SetupError('Hiding programs needs root. No test was run.')
+  const plans = planEachTier(args, ['test/unit/', 'test/integration/'])
+  await setUp(plans.flatMap(({ needs }) => needs))
+  const resultsFile = process.env.NETQ_TEST_JSON
+  const testResults = []
+  let status = 0
+  for (const plan of plans) {
+    if (resultsFile) rmSync(resultsFile, { force: true })
+    const restricted = [join(root, 'scripts/restricted.mjs'), plan.needs.join(), node24(root)]
+    status = Math.max(status, await runWithNode24(root, [...restricted, ...VITEST, ...plan.args]))
+    // .ci/run reads one file, which each run of Vitest replaces.
+    if (resultsFile && existsSync(resultsFile))
+      testResults.push(...JSON.parse(readFileSync(resultsFile, 'utf8')).testResults)
+    const wasInterrupted = status > 128
+    if (wasInterrupted) break
+  }
+  if (resultsFile) writeFileSync(resultsFile, JSON.stringify({ testResults }))
+  return status
+}
 
 /**
  * Runs the engine tests, or those that the arguments name, with another engine first on the PATH.
@@ -93,13 +150,10 @@ const targets = {
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
   test: {
     needs: [],
-    run(args) {
-      // CI, and a developer who names a path, get all its files and all their cases.
-      if (args.some(findTier)) return testTarget(DEFAULT_PATHS).run(args)
-      process.env.NETQ_TEST_QUICK = '1'
-      return testTarget(DEFAULT_PATHS).run([...SLOW_TIER.map((file) => `--exclude=${file}`), ...args])
-    },
+    // CI, and a developer who names a path, get all its files and all their cases.
+    run: (args) => (args.some(findTier) ? testTarget(DEFAULT_PATHS).run(args) : testQuickly(args)),
   },
+  'test:restricted': { needs: [], run: testRestricted },
   'test:slow': testTarget(SLOW_TIER),
   'test:changed': { needs: [], run: testChanged },
   'test:all': {
@@ -212,15 +266,7 @@ async function preparePackage() {
  * @param {readonly Need[]} needs
  */
 async function setUp(needs) {
-  if (needs.includes('system') || needs.includes('redis') || needs.includes('store'))
-    await ensureSystem({
-      extras: needs.includes('system'),
-      machines: needs.includes('machines'),
-      docker: needs.includes('docker'),
-      testClients: needs.includes('redis') || needs.includes('clocks'),
-      clocks: needs.includes('clocks'),
-      fabric: needs.includes('fabric'),
-    })
+  await ensureSystem(needs)
   if (needs.includes('clocks')) await ensureLdapPackages(root)
   const current = () => modulesAreCurrent(root) && (!needs.includes('bundles') || bundlesAreCurrent(root))
   if (!current()) {

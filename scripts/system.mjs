@@ -27,13 +27,22 @@ const influx = ['influxd', 'influxdb']
 const nftables = ['nft', 'nftables']
 
 /**
- * Optional: the independent implementations against which encrypted backups, HTTPS, SSH and eAPI are
- * tested.
+ * Optional: the independent implementations against which encrypted backups, HTTPS and SSH keys are tested,
+ * and the client with which tests inspect Redis.
  * @type {typeof needed}
  */
 const testClientPrograms = [
   ['age', 'age'],
   ['curl', 'curl'],
+  ['ssh-keygen', 'openssh-client'],
+  ['redis-cli', 'redis-tools'],
+]
+
+/**
+ * Optional: the independent implementations against which the poller's SSH and eAPI are tested.
+ * @type {typeof needed}
+ */
+const neededForPoller = [
   ['sshd', 'openssh-server'],
   ['pyeapi.py', 'python3-pyeapi'],
 ]
@@ -181,36 +190,77 @@ function kernel(arch) {
   ]
 }
 
-/** @typedef {readonly [program: typeof influx, without: string]} Extra a program, and what needs it */
+/** @typedef {import('./tiers.mjs').Need} Need */
+/** @typedef {readonly [program: typeof influx, without: string]} Extra a program, and what is lost */
 
-/** @type {(program: typeof influx) => Extra} */
-const withFailingTests = (program) => [program, `The tests that use ${program[0]} will fail.`]
+/** @type {(programs: readonly (typeof influx)[]) => Extra[]} */
+const forTests = (programs) =>
+  programs.map((program) => [program, `the tests that use ${program[0]} cannot run`])
 
-/** @type {(programs: readonly (typeof influx)[], without: string) => Extra[]} */
-const toExtras = (programs, without) => programs.map((program) => [program, without])
+/**
+ * The programs without which a need cannot be met.
+ * @type {Partial<Record<Need, typeof needed>>}
+ */
+const REQUIRED = { store: needed, redis: needed, system: needed }
 
-/** @type {readonly Extra[]} */
-const FEATURE_EXTRAS = [
-  [influx, 'Interface statistics are disabled.'],
-  [nftables, 'Traffic to the store is not rate-limited.'],
-]
+/**
+ * Further required programs, which only root can use.
+ * @type {typeof REQUIRED}
+ */
+const REQUIRED_FOR_ROOT = {
+  machines: neededForMachines,
+  docker: neededForContainers,
+  fabric: neededForFabric,
+}
 
-/** @type {readonly Extra[]} */
-const TEST_EXTRAS = [
-  [faketime, 'Clock jump faults are disabled.'],
-  [zsh, 'zsh completion cannot be tested.'],
-  [rsyslog, 'Forwarding to syslog cannot be tested.'],
-  [tinyproxy, 'Notifications through a proxy cannot be tested.'],
-  [ansible, 'The tests that use Ansible will fail.'],
-  [rsync, 'The copying of backups cannot be tested.'],
-  [junitParser, 'JUnit output cannot be tested.'],
-  [chromium, 'The console cannot be tested.'],
-  [glewlwyd, 'Single sign-on cannot be tested.'],
-  ...toExtras(neededForFilters, 'Packet filters cannot be tested.'),
-  ...toExtras(neededForOneTimeCodes, 'One-time codes cannot be tested.'),
-  ...[...neededForMonitoring, ...neededForSnmp].map(withFailingTests),
-  ...toExtras(neededForFabric, 'The fabric tests cannot run.'),
-]
+/** @type {Partial<Record<Need, readonly Extra[]>>} */
+const OPTIONAL = {
+  redis: forTests(testClientPrograms),
+  system: [
+    [influx, 'interface statistics are disabled'],
+    [nftables, 'traffic to the store is not rate-limited'],
+  ],
+  clocks: [
+    [faketime, 'clock jump faults are disabled'],
+    ...forTests([zsh, rsyslog, tinyproxy, ansible, rsync, junitParser, chromium, glewlwyd]),
+    ...forTests(testClientPrograms),
+    ...forTests(neededForPoller),
+    ...forTests(neededForFilters),
+    ...forTests(neededForOneTimeCodes),
+    ...forTests(neededForMonitoring),
+    ...forTests(neededForSnmp),
+    ...forTests(neededForFabric),
+  ],
+}
+
+/**
+ * Lists the programs of these needs, each once.
+ * @param {readonly Need[]} needs
+ * @returns {{ required: typeof needed, optional: Extra[] }}
+ */
+function selectPrograms(needs, root = process.getuid?.() === 0) {
+  const table = root ? { ...REQUIRED, ...REQUIRED_FOR_ROOT } : REQUIRED
+  return {
+    required: [...new Set(needs.flatMap((need) => table[need] ?? []))],
+    optional: [...new Map(needs.flatMap((need) => OPTIONAL[need] ?? []))],
+  }
+}
+
+/**
+ * Lists the required and the optional programs of these needs.
+ * @param {readonly Need[]} needs
+ * @returns {typeof needed}
+ */
+export function listPrograms(needs) {
+  const { required, optional } = selectPrograms(needs)
+  return [...required, ...optional.map(([program]) => program)]
+}
+
+/** @param {typeof needed} programs */
+export function formatInstallCommand(programs) {
+  const packages = programs.map(([, debianPackage]) => debianPackage)
+  return `apt-get update && apt-get install --yes ${packages.join(' ')}`
+}
 
 /**
  * @typedef {object} Probes
@@ -246,7 +296,7 @@ export function planSystem({ has, root, terminal, freeSudo }, wanted = needed) {
     if (freeSudo()) return { act: 'install', packages, as: ['sudo', '-n'] }
     if (terminal) return { act: 'install', packages, as: ['sudo'] }
   }
-  const command = `apt-get update && apt-get install --yes ${packages.join(' ')}`
+  const command = formatInstallCommand(missing)
   return {
     act: 'refuse',
     sentence: `${programs} must be installed, and you are not root. Nothing was changed. As root, run: ${command}`,
@@ -265,48 +315,33 @@ export function planExtra({ has, root, freeSudo, offers }, [program, debianPacka
   return { act: 'nothing' }
 }
 
-/** Installs missing programs, or throws a SetupError. Prints nothing if none is missing. */
-export async function ensureSystem({
-  extras = true,
-  machines = false,
-  docker = false,
-  testClients = false,
-  clocks = false,
-  fabric = false,
-} = {}) {
+/**
+ * Installs the missing programs of these needs. Throws a SetupError if a required one cannot be installed.
+ * Prints nothing if none is missing.
+ * @param {readonly Need[]} needs
+ */
+export async function ensureSystem(needs) {
   const probes = {
     has: isOnPath,
     root: process.getuid?.() === 0,
     terminal: process.stdin.isTTY === true,
     freeSudo: () => spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0,
   }
-  // Only root can boot machines and create a fabric.
-  const more = probes.root
-    ? [
-        ...(machines ? neededForMachines : []),
-        ...(docker ? neededForContainers : []),
-        ...(fabric ? neededForFabric : []),
-      ]
-    : []
-  const plan = planSystem(probes, [...needed, ...more])
+  const { required, optional } = selectPrograms(needs)
+  const plan = planSystem(probes, required)
   if (plan.act === 'refuse') throw new SetupError(plan.sentence)
   if (plan.act === 'install') await install(plan)
-  const optional = [
-    ...(testClients ? testClientPrograms.map(withFailingTests) : []),
-    ...(extras ? FEATURE_EXTRAS : []),
-    ...(extras && clocks ? TEST_EXTRAS : []),
-  ]
   await installExtras(probes, optional)
 }
 
 /**
  * Installs optional packages in one run of apt-get, because each run costs about 5 s. If that fails, it tries
- * them singly, so that one broken package disables only what needs it.
+ * them singly, so that one broken package disables only what needs it. Each failure is one sentence.
  * @param {Probes} probes
  * @param {readonly Extra[]} extras
- * @param {{ install: typeof install, listOffered: typeof listOffered }} apt
+ * @param {{ tryInstall: typeof tryInstall, listOffered: typeof listOffered }} apt
  */
-export async function installExtras(probes, extras, apt = { install, listOffered }) {
+export async function installExtras(probes, extras, apt = { tryInstall, listOffered }) {
   const missing = extras.filter(([[program]]) => !probes.has(program))
   if (missing.length === 0) return
   const offered = apt.listOffered(missing.map(([[, debianPackage]]) => debianPackage))
@@ -314,18 +349,12 @@ export async function installExtras(probes, extras, apt = { install, listOffered
     const plan = planExtra({ ...probes, offers: (name) => offered.includes(name) }, extra)
     return plan.act === 'install' ? [{ ...plan, without }] : []
   })
-  const tryInstall = (/** @type {Parameters<typeof install>[0]} */ plan, /** @type {string} */ consequence) =>
-    apt.install(plan).then(
-      () => true,
-      (error) => {
-        if (!(error instanceof SetupError)) throw error
-        console.error(`${error.message} ${consequence}`)
-        return false
-      },
-    )
   const together = { packages: plans.flatMap(({ packages }) => packages), as: plans[0]?.as ?? [] }
-  if (plans.length > 1 && (await tryInstall(together, 'Trying one package at a time.'))) return
-  for (const { packages, as, without } of plans) await tryInstall({ packages, as }, without)
+  if (plans.length > 1 && (await apt.tryInstall(together))) return
+  for (const { packages, as, without } of plans) {
+    if (await apt.tryInstall({ packages, as })) continue
+    console.error(`The optional package ${packages.join(', ')} could not be installed, so ${without}.`)
+  }
 }
 
 /**
@@ -347,21 +376,47 @@ const APT_TIMEOUT_MS = 900_000
 /** One `apt-get update` serves all installations of a run. */
 let refreshed = false
 
-/** @param {{ packages: string[], as: readonly string[] }} plan */
-async function install({ packages, as }) {
-  await step(`Installing Debian's ${packages.join(', ')}${as.length > 0 ? ' with sudo' : ''}`, async () => {
-    const argv = [...as, 'sh', '-c', INSTALL_SCRIPT, refreshed ? 'fresh' : 'sh', ...packages]
-    // sudo prompts on the terminal directly, so the output can be captured and shown only on failure.
-    const input = as.length > 0 ? 'inherit' : 'ignore'
-    const waitsFor = 'apt-get and the Debian mirrors'
-    const { output, why } = await runWithProgress(argv, { waitsFor, limitMs: APT_TIMEOUT_MS, input })
-    refreshed = true
+/** @typedef {{ packages: string[], as: readonly string[] }} Installation */
+
+/** @param {Installation} plan */
+const formatStep = ({ packages, as }) =>
+  `Installing Debian's ${packages.join(', ')}${as.length > 0 ? ' with sudo' : ''}`
+
+/**
+ * Installs required packages. On a failure it prints the output of apt-get, and throws a SetupError.
+ * @param {Installation} plan
+ */
+async function install(plan) {
+  await step(formatStep(plan), async () => {
+    const { output, why } = await runApt(plan)
     if (!why) return
     process.stderr.write(`\n${output}`)
+    const reason = parseAptError(output) ?? why
     throw new SetupError(
-      `apt-get could not install ${packages.join(', ')} (${parseAptError(output) ?? why}); see its output above.`,
+      `apt-get could not install ${plan.packages.join(', ')} (${reason}); see its output above.`,
     )
   })
+}
+
+/**
+ * Installs optional packages.
+ * @param {Installation} plan
+ * @returns {Promise<boolean>} false if that failed
+ */
+async function tryInstall(plan) {
+  const { why } = await step(formatStep(plan), () => runApt(plan))
+  return !why
+}
+
+/** @param {Installation} plan */
+async function runApt({ packages, as }) {
+  const argv = [...as, 'sh', '-c', INSTALL_SCRIPT, refreshed ? 'fresh' : 'sh', ...packages]
+  // sudo prompts on the terminal directly, so the output can be captured.
+  const input = as.length > 0 ? 'inherit' : 'ignore'
+  const waitsFor = 'apt-get and the Debian mirrors'
+  const ended = await runWithProgress(argv, { waitsFor, limitMs: APT_TIMEOUT_MS, input })
+  refreshed = true
+  return ended
 }
 
 /**
@@ -406,7 +461,7 @@ done
  * Also searches the sbin directories, and finds the modules of PAM, FRR and Python.
  * @param {string} program
  */
-function isOnPath(program) {
+export function isOnPath(program) {
   if (program.endsWith('.py')) return existsSync(join('/usr/lib/python3/dist-packages', program.slice(0, -3)))
   if (program.endsWith('.so')) {
     const modules = program.startsWith('pam_') ? 'security' : 'frr/modules'

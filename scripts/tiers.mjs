@@ -26,6 +26,7 @@ export const TIERS = {
 const NEEDS_BY_FILE = {
   'test/system/console/manual.test.ts': ['site'],
   'test/cluster/server/anonymous-access.test.ts': ['site'],
+  'test/system/scripts/restricted.test.ts': ['site'],
   'test/system/lab/kubernetes.test.ts': ['machines', 'docker', 'packages'],
 }
 
@@ -52,6 +53,19 @@ export function planTests(args, defaults) {
     args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
     needs: hasContainers ? [...needs, 'docker', 'fabric'] : needs,
   }
+}
+
+/**
+ * Like planTests, with a separate plan for each selected tier. The options apply to all of them.
+ * @param {readonly string[]} args
+ * @param {readonly string[]} defaults
+ */
+export function planEachTier(args, defaults) {
+  const selected = args.some(findTier) ? args : [...defaults, ...args]
+  return Object.keys(TIERS)
+    .filter((tier) => selected.some((arg) => findTier(arg) === tier))
+    .map((tier) => selected.filter((arg) => [tier, undefined].includes(findTier(arg))))
+    .map((own) => planTests(own, []))
 }
 
 /**

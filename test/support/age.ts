@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { skipWithout } from '../setup/skip.ts'
 
 export interface AgeKey {
   readonly path: string
@@ -9,6 +10,7 @@ export interface AgeKey {
 
 /** Creates an identity file with Debian's age-keygen. */
 export function generateAgeKey(path: string): AgeKey {
+  skipWithout('age')
   execFileSync('age-keygen', ['-o', path], { stdio: 'pipe' })
   const recipient = execFileSync('age-keygen', ['-y', path], { encoding: 'utf8' }).trim()
   return { path, recipient, privateKey: /^AGE-SECRET-KEY-\w+/m.exec(readFileSync(path, 'utf8'))![0] }

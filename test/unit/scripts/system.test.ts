@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { SetupError } from '../../../scripts/setup-error.mjs'
 import { installExtras, parseAptError, planExtra, planSystem } from '../../../scripts/system.mjs'
 
 const debian = ['apt-get', 'redis-server', 'redis-sentinel', 'ip', 'openssl']
@@ -96,12 +95,12 @@ describe('optional packages', () => {
     const runs: string[] = []
     await installExtras(
       { has: (program) => debian.includes(program), root: true, terminal: false, freeSudo: () => false },
-      names.map((name) => [[name, name], `No ${name}.`]),
+      names.map((name) => [[name, name], `nothing uses ${name}`]),
       {
         listOffered: (packages) => packages.filter((name) => name !== 'unknown'),
-        async install({ packages }) {
+        async tryInstall({ packages }) {
           runs.push(packages.join(' '))
-          if (packages.includes('broken')) throw new SetupError('Failed.')
+          return !packages.includes('broken')
         },
       },
     )
@@ -115,7 +114,7 @@ describe('optional packages', () => {
   it('are installed singly after a failure, so that only the broken one is missing', async () => {
     expect(await install(['broken', 'age'])).toEqual({
       runs: ['broken age', 'broken', 'age'],
-      errors: ['Failed. Trying one package at a time.', 'Failed. No broken.'],
+      errors: ['The optional package broken could not be installed, so nothing uses broken.'],
     })
   })
 })

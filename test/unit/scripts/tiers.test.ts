@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { SLOW_TIER } from '../../../scripts/slow-tier.mjs'
-import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from '../../../scripts/tiers.mjs'
+import { DEFAULT_PATHS, listTestFiles, planEachTier, planTests, TIERS } from '../../../scripts/tiers.mjs'
 import BudgetReporter from '../../setup/budget-reporter.ts'
 import { SLOWEST } from '../../setup/sequencer.ts'
 
@@ -24,6 +24,14 @@ test('options alone apply to the default tests', () => {
     'test/unit/',
     '-t',
     'login',
+  ])
+})
+
+test('a plan for each tier has its own paths and needs, and all options', () => {
+  const options = ['--exclude=test/unit/network/oracle.test.ts', '--maxWorkers=1']
+  expect(planEachTier(['test/integration/cli', 'test/unit/', ...options], DEFAULT_PATHS)).toEqual([
+    { args: ['--project=unit', 'test/unit/', ...options], needs: TIERS.unit },
+    { args: ['--project=integration', 'test/integration/cli', ...options], needs: TIERS.integration },
   ])
 })
 

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { isAgeRecipient } from '../../../../src/base/text/parse/age-keys.ts'
 import {
@@ -28,12 +28,12 @@ const CHUNK_BYTES = 65_536
 let directory: string
 let alice: AgeKey
 let bob: AgeKey
-beforeAll(() => {
+beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'age-'))
   alice = generateAgeKey(join(directory, 'alice'))
   bob = generateAgeKey(join(directory, 'bob'))
 })
-afterAll(() => rmSync(directory, { recursive: true }))
+afterEach(() => rmSync(directory, { recursive: true }))
 
 async function decrypt(content: Buffer, ...keys: AgeKey[]): Promise<Buffer> {
   const path = join(directory, 'backup')

@@ -13,6 +13,7 @@ import { createRequestServer } from '../../../../src/poller/request-server.ts'
 import { readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
+import { skipWithout } from '../../../setup/skip.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
 
 const FAKE_VENDOR: Vendor = {
@@ -131,6 +132,7 @@ test('an inventory or a file selects the driver', async () => {
 })
 
 test('a private key is read from a file', async () => {
+  skipWithout('ssh-keygen')
   const path = join(store.paths.root, 'key')
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-a', '1', '-N', 'sesame', '-f', path])
   const addKey = (rest: string) => netq(`add credential keyed ssh-key user netq file ${rest}`)
