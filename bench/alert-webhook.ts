@@ -14,6 +14,6 @@ export async function startAlertWebhook(): Promise<{ received: Event[]; command:
   })
   await once(webhook.listen(0, '127.0.0.1').unref(), 'listening')
   const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`
-  const command = `config ts add notifier webhook hook url ${url} secret the-secret-of-this-benchmark`
+  const command = `add channel webhook hook url ${url} secret the-secret-of-this-benchmark`
   return { received, command: command.split(' '), close: () => webhook.close() }
 }

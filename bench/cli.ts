@@ -25,7 +25,7 @@ export const cli: Bench = {
         const direct = [timeCommand([process.execPath, PROGRAM, 'show', 'agents']), bare()] as const
         const shelled = [timeCommand([shell, 'show', 'agents']), bare()] as const
         const names = completed('show', 'interfaces', '')
-        const receivers = completed('config', 'ts', 'notifier', 'test', '')
+        const receivers = completed('test', 'channel', '')
         if (n === 0) continue
         report.add('completion of interfaces', 'ms', names)
         report.add('completion of integrations', 'ms', receivers)

@@ -47,7 +47,7 @@ export async function withFormedCluster(
 /** Raises the quotas, to measure throughput with quota accounting on but never limiting. */
 async function raiseQuotas(cluster: LabCluster): Promise<void> {
   for (const name of ['changes', 'new-hosts', 'hosts', 'rows'])
-    await cluster.netq('ts01', 'config', 'ts', 'set', 'limit', name, '1000000000')
+    await cluster.netq('ts01', 'set', 'limit', name, '1000000000')
 }
 
 /**

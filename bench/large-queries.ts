@@ -92,7 +92,7 @@ export const largeQueries: Bench = {
         if (isSelected('scans')) await measureScans(run)
         if (isSelected('streams')) {
           // The node runs no agent.
-          const words = ['config', 'ts', 'set', 'read-access', 'open']
+          const words = ['set', 'read-access', 'open']
           const { status, err } = await runNetqInProcess(words, { NETQ_ROOT: server!.paths.root })
           if (status !== 0) throw new Error(err)
           await measureStreams(run, node!)

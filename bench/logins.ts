@@ -14,7 +14,7 @@ const MAX_RATIO = 1.1
 
 const setStoreAccess = (cluster: LabCluster, mode: StoreAccessMode) =>
   until(`store access is ${mode}`, async () => {
-    const { status, err } = await cluster.netq('ts01', 'config', 'ts', 'set', 'store-access', mode)
+    const { status, err } = await cluster.netq('ts01', 'set', 'store-access', mode)
     if (status !== 0) throw new Error(err)
     return true
   })

@@ -60,7 +60,7 @@ export const probes: Bench = {
           }
           await waitUntilOk()
           const on = await measure('on', pid, minutes, report)
-          await netq('config', 'ts', 'set', 'probes', 'off')
+          await netq('set', 'probes', 'off')
           await until('the results are gone', async () => (await readProbeRows(netq)).length === 0)
           const off = await measure('off', pid, minutes, report)
           report.target('extra CPU', on - off, 0.5, '% of a core')

@@ -32,10 +32,7 @@ export const prometheus: Bench = {
         server,
         hosts.map((host, i) => [host, createTables(i)]),
       )
-      const added = await cluster.netq(
-        server.name,
-        ...'config ts add api-token bench scope metrics'.split(' '),
-      )
+      const added = await cluster.netq(server.name, ...'add api-token bench scope metrics'.split(' '))
       if (added.status !== 0) throw new Error(added.err)
       const token = added.out.trim()
       // The first scrape starts the worker thread.

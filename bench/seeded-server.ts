@@ -125,7 +125,7 @@ export async function startChecks({ server, source, report }: SeededServer): Pro
   return (performance.now() - startedAt) / 1000
 }
 
-/** As `netq config ts learn baseline`, instead of a wait of two minutes. */
+/** As `netq learn baseline`, instead of a wait of two minutes. */
 export async function learnBaseline(seeded: SeededServer, attempts = 3): Promise<void> {
   const { server, writer, report } = seeded
   const startedAt = performance.now()

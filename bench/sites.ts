@@ -93,7 +93,7 @@ async function measure(clusters: Sites, network: LabNetwork, trials: number, rep
   const dropConnections = () =>
     Promise.all(
       [...tokens].map(([name, pair]) =>
-        expectSuccess(runWithSecret(london, pair.reverse()[0]!, 'config', 'ts', 'set', 'site', name)),
+        expectSuccess(runWithSecret(london, pair.reverse()[0]!, 'set', 'site', name)),
       ),
     )
   for (const roundTripMs of ROUND_TRIPS_MS)

@@ -69,7 +69,7 @@ export const takeover: Bench = {
         for (const name of server.extras) await server.services.start(name)
       }
       await waitUntilIdle(cluster.servers)
-      for (const words of [command, ['config', 'ts', 'learn', 'baseline']])
+      for (const words of [command, ['learn', 'baseline']])
         await expectSuccess(cluster.netq('ts01', ...words))
       for (let n = 0; n < trials; n++) {
         await waitUntilIdle(cluster.servers)

@@ -83,9 +83,9 @@ async function measureConnectCost(dial: RedisDialer, master: LabServer): Promise
 /** Sets the clear-text mode and waits until all servers have applied it. */
 async function setClearText(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
   await listen(cluster.servers, toTlsPort(REDIS_PORT))
-  await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))
+  await expectSuccess(cluster.netq('ts01', 'set', 'clear-text', choice))
   await until(`clear text is ${choice} everywhere`, async () => {
-    const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text', 'json')
+    const { out } = await cluster.netq('ts01', 'show', 'clear-text', 'json')
     const { servers } = JSON.parse(out) as { servers: { clearText: string }[] }
     return servers.every(({ clearText }) => clearText === choice)
   })

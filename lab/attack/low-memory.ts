@@ -16,8 +16,7 @@ export async function withLowMemory<T>(
 ): Promise<T> {
   if (!LOW_MEMORY_ATTACKS.has(attack)) return run()
   const [any] = cluster.servers
-  const setLogMinutes = (amount: string) =>
-    cluster.netq(any!.name, 'config', 'ts', 'set', 'limit', 'log-minutes', amount)
+  const setLogMinutes = (amount: string) => cluster.netq(any!.name, 'set', 'limit', 'log-minutes', amount)
   // The per-host log quota is derived from the log retention.
   await setLogMinutes('1')
   const previous = await applyRedisConfig(cluster, SETTINGS)

@@ -124,7 +124,7 @@ export class LabCluster {
   /** Lets clients without an identity query port 9002, as on an upgraded cluster. */
   async openReadAccess(name = this.servers[0]!.name): Promise<void> {
     await until(`read access is open on ${name}`, async () => {
-      const { status, err } = await this.netq(name, 'config', 'ts', 'set', 'read-access', 'open')
+      const { status, err } = await this.netq(name, 'set', 'read-access', 'open')
       if (status !== 0) throw new Error(err)
       return true
     })

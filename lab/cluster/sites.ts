@@ -54,9 +54,7 @@ export async function createToken(
   name: string,
   scope = 'show,check,history',
 ): Promise<string> {
-  return (
-    await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'add', 'api-token', name, 'scope', scope))
-  ).trim()
+  return (await expectSuccess(cluster.netq('ts01', 'add', 'api-token', name, 'scope', scope))).trim()
 }
 
 /** Adds `other` as a site of `home`, once all its servers answer. Returns the command's output. */
@@ -68,7 +66,7 @@ export async function addSite(
 ): Promise<string> {
   let output = ''
   await until(`site ${name} is added`, async () => {
-    const words = ['config', 'ts', 'add', 'site', name, 'server', other.addresses.join(',')]
+    const words = ['add', 'site', name, 'server', other.addresses.join(',')]
     output = await expectSuccess(runWithSecret(home, token, ...words))
     return true
   })

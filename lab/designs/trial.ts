@@ -60,7 +60,7 @@ export class DesignTrial {
     await this.network.startAgents()
     await this.server.waitForAgents(Object.keys(nodes).length)
     await this.expectHealthy(healthy)
-    await this.server.waitForOutput(['config', 'ts', 'learn', 'baseline'], 0)
+    await this.server.waitForOutput(['learn', 'baseline'], 0)
   }
 
   /** Makes a change, expects netq to judge it correctly, and undoes it. */

@@ -18,7 +18,7 @@ const TIMEOUT_MS = 120_000
 
 /** Agents that start afterward probe at once; running ones do from their next heartbeat. */
 export async function turnProbesOn(netq: NetqRunner): Promise<void> {
-  await expectSuccess(netq('config', 'ts', 'set', 'probes', 'on'))
+  await expectSuccess(netq('set', 'probes', 'on'))
 }
 
 export async function readProbeRows(netq: NetqRunner): Promise<ProbeRow[]> {

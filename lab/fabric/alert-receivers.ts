@@ -68,7 +68,7 @@ export class AlertReceivers {
       this.listeners.push(listener)
       return `http://${address}:${(listener.address() as AddressInfo).port}`
     }
-    const add = (...words: string[]) => expectSuccess(netq('config', 'ts', 'add', 'notifier', ...words))
+    const add = (...words: string[]) => expectSuccess(netq('add', 'channel', ...words))
     await add('webhook', 'hook', 'url', `${await publish(port)}/webhook`, 'secret', WEBHOOK_SECRET)
     await add('alertmanager', 'am', 'url', await publish(this.alertmanager.port))
   }

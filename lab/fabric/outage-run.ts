@@ -76,13 +76,13 @@ export class OutageRunner {
 
   /** Saves the two minutes that netq takes to expect what works. */
   async learnBaseline(): Promise<void> {
-    await expectSuccess(this.netq('config', 'ts', 'learn', 'baseline'))
+    await expectSuccess(this.netq('learn', 'baseline'))
   }
 
   private async acceptLosses(): Promise<void> {
     const isAccepted = async () => {
       await delay(SETTLING_MS)
-      const { out } = await this.netq('config', 'ts', 'accept', 'loss', 'all')
+      const { out } = await this.netq('accept', 'loss', 'all')
       if ((await listFailedChecks(this.netq)).length > 0) throw new Error(out)
       return true
     }

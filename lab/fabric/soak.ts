@@ -53,7 +53,7 @@ export async function runSoak(lab: AlertLab, minutes: number, seed: number): Pro
   const durationMs = minutes * 60_000
   await createFirstBackups(cluster)
   await prepareOutageRunner(fabric, netq)
-  const token = (await expectSuccess(netq(...'config ts add api-token soak scope metrics'.split(' ')))).trim()
+  const token = (await expectSuccess(netq(...'add api-token soak scope metrics'.split(' ')))).trim()
   const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
   const samples = [] as UsageSample[]
   const samplesPath = join(tmpdir(), `netq-soak-${process.pid}.jsonl`)

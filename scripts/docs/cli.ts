@@ -1,4 +1,3 @@
-import { isLateKeyword } from '../../src/base/grammar/late-keywords.ts'
 import { parseRangePlaceholder } from '../../src/base/grammar/placeholder-types.ts'
 import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../src/cli/commands/demo.ts'
@@ -6,12 +5,10 @@ import { buildCommands } from '../../src/cli/commands/index.ts'
 import { watchLabCommand } from '../../src/cli/commands/watch-lab.ts'
 import {
   type CliCommand,
-  formatExamples,
   formatUsageLines,
   getCommandGrammar,
   getValueHelp,
 } from '../../src/cli/core/command.ts'
-import { renamePlaceholders, toObjectForm } from '../../src/cli/parse/object-forms.ts'
 import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
@@ -32,7 +29,7 @@ import {
 
 interface Section {
   readonly title: string
-  /** Matches the usage lines of the section, without the hostname. */
+  /** Matches the usage lines of the section, as toSectionKey returns them. */
   readonly pattern: RegExp
   readonly intro: string
   /** Markdown that follows the introduction. */
@@ -118,13 +115,13 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Notifier',
-    pattern: /^(config ts (\S+ )?notifier|del channel)/,
+    pattern: /^((config ts )?(\S+ )?notifier|\w+ (channels?|filter)) /,
     intro: `Run these commands on any telemetry server. The settings apply to all servers. See the
       [notifications guide](../guides/notifications.md).`,
   },
   {
     title: 'Baseline',
-    pattern: /^config ts (accept loss|learn baseline)/,
+    pattern: /^(accept loss|learn baseline)/,
     intro: `The baseline is what has worked, and so is expected by \`netq check reachability\`. These commands run
       on any telemetry server, and the master carries them out. An operator may accept a loss.`,
   },
@@ -138,59 +135,61 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Backups, limits and retention',
-    pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|drill|limits?|retention) /,
+    pattern: /^(config ts )?(\w+ )?(backups?|backup-recipient|restore|drill|limits?|retention) /,
     intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
       [retention](../operations/retention.md).`,
   },
   {
     title: 'Single sign-on',
-    pattern: /^config ts \w+ sso /,
+    pattern: /^\w+ sso /,
     intro: 'These commands configure [single sign-on](../operations/sso.md) for the console.',
   },
   {
     title: 'Audit forwarding',
-    pattern: /^config ts \w+ audit-syslog /,
+    pattern: /^\w+ audit-syslog /,
     intro: 'These commands send the [audit log](../operations/audit.md) to a syslog server.',
   },
   {
     title: 'Access and enrollment',
     pattern:
-      /^(config ts \w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent|read-access|security)|config ts harden|decommission) /,
+      /^((config ts )?\w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent|read-access|security)|config ts harden|decommission) /,
     intro: `These commands control which agents and API clients the servers accept. See
       [access control](../operations/access.md), [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },
   {
     title: 'Polled devices',
     pattern:
-      /^((add|del) (credential|devices?)|(accept|record) device|accept jump-host|(test|del) profile|show credentials) /,
+      /^((add|del) (credential|devices?)|(accept|record) device|accept jump-host|(test|del) profile|list credentials) /,
     intro:
       'Run these commands on any telemetry server. See [Devices without an agent](../guides/devices.md).',
   },
   {
     title: 'Labels',
-    pattern: /^config ts \w+ (imported-)?labels? /,
+    pattern: /^\w+ (imported-)?labels? /,
     intro: 'Run these commands on any telemetry server. See [Labels](../guides/labels.md).',
   },
   {
     title: 'Sites',
-    pattern: /^config ts \w+ site /,
+    pattern: /^\w+ site /,
     intro: 'See [Several sites](../guides/sites.md).',
   },
   {
     title: 'Snapshots and check settings',
-    pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|intent|checks) /,
+    pattern: /^(config ts )?\w+ (snapshot|suppression|validation|blueprint|intent|checks) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
   },
   {
     title: 'Cluster-wide settings',
-    pattern: new RegExp(`^config ts (set|show) (${SCALAR_SETTINGS.map(({ name }) => name).join('|')}) `),
+    pattern: new RegExp(
+      `^(config ts )?(set|show|list) (${SCALAR_SETTINGS.map(({ name }) => name).join('|')}) `,
+    ),
     intro: `Each of these settings has one value for the whole cluster, and can be changed on any telemetry
       server. The default also applies after an upgrade from a release without the setting.`,
     summaryTable: table(
       ['Setting', 'Command', 'Values', 'Default', 'On a new cluster'],
       SCALAR_SETTINGS.map((setting) => [
         `[${setting.name}](../${setting.guide})`,
-        code(setting.routes.set.auditName!.replace(/(?<=^netq ).*/, toObjectForm)),
+        code(setting.routes.set.auditName!),
         codeList(setting.values),
         code(setting.default),
         code(setting.initial ?? setting.default),
@@ -200,7 +199,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Other settings',
     // A new setting is listed here, unless an earlier pattern takes it.
-    pattern: /^config ts (add|set|show|del) /,
+    pattern: /^(add|set|list|del) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
   },
   {
@@ -260,9 +259,13 @@ export const getCommandName = (command: Pick<CliCommand, 'usage'>) =>
     )
     .replace(/ ([[(<]|\S*\|).*/, '')
 
+/** The `show` of a setting becomes `list`, which keeps it out of the sections of the queries. */
+const toSectionKey = (command: CliCommand): string =>
+  command.handledBy === 'cts-auth' ? command.usage.replace(/^show /, 'list ') : getBareUsage(command)
+
 export function renderCliPage(): string {
   const commands = listDocumentedCommands()
-  const sections = assignToSections(SECTIONS, commands, getBareUsage).filter(({ items }) => items.length > 0)
+  const sections = assignToSections(SECTIONS, commands, toSectionKey).filter(({ items }) => items.length > 0)
   return page(
     'Command-line reference',
     prose(`This page lists every \`netq\` command. Queries work on every server and node. On the command line,
@@ -272,9 +275,9 @@ export function renderCliPage(): string {
     bullets([
       '`[ ]` is optional, `(a|b)` is a choice, `<name>` is a value and `<name>...` is one or more values.',
       'Every object takes `netq show|add|set|del <noun>`, singular or plural. `get`, `list` and `delete` work too.',
-      '`config ts` is for the servers themselves. `netq help list` also has the earlier forms, which keep working.',
+      '`config ts` is for the servers themselves.',
       'Adjacent optional parts can come in any order.',
-      'A keyword can be abbreviated to any unique prefix. Spell keywords out in scripts.',
+      'A keyword can be abbreviated to any unique prefix. Spell keywords out in scripts, because a later release may make a prefix ambiguous.',
       "A leading hostname or pattern limits a query to those hosts: `netq 'leaf*' show bgp`.",
       '`netq show bgp leaf01` lists the sessions of other hosts to leaf01, and `netq leaf01 show bgp` its own.',
       "Common commands of other tools, such as `show logging` or `ping`, print netq's equivalent and exit with 3.",
@@ -283,16 +286,10 @@ export function renderCliPage(): string {
       `The values that many commands share are described under ${linkToHeading('Values')}.`,
     ]),
     '## Reserved words',
-    prose(`A name cannot be a keyword of its command, and a leading hostname cannot be one of
+    prose(`A name cannot be a keyword of its command. A leading hostname can, as in
+      \`netq probe diff 2h 1h\`, but it cannot be one of
       ${codeList(listReservedHostnames())}. To select such a host, peer or
-      interface, write it as a pattern: \`netq 'dif[f]' show bgp\`. The REST API reserves no words.
-
-      Most keywords that were added after a release are names wherever they make no sense as keywords, so
-      \`netq add show bgp\` selects the host \`add\`, and \`netq show bgp state\` the peer \`state\`. Where both
-      readings fit, the keyword wins. In \`netq diff\`, that affects hosts and snapshots named \`aging\`,
-      \`config\`, \`exclude\`, \`filter\`, \`forwarding\`, \`isis\`, \`probe\`, \`rip\`, \`tunnel\`, \`vrrp\` or
-      \`wireguard\`. Put such a host first, as in \`netq probe diff 2h 1h\`,
-      and give the time of such a snapshot in place of its name.`),
+      interface, write it as a pattern: \`netq 'dif[f]' show bgp\`. The REST API reserves no words.`),
     '## Global options',
     'These options can appear anywhere on the command line.',
     table(['Option', 'Description'], GLOBAL_OPTIONS),
@@ -311,9 +308,6 @@ export function renderCliPage(): string {
     '## Values',
     'A value has this meaning unless its command describes it. `<1-4096>` is a number in that range.',
     renderSharedValues(commands),
-    '## Earlier spellings',
-    'These keywords were renamed. The earlier spellings keep working.',
-    renderAliases(commands),
   )
 }
 
@@ -342,22 +336,19 @@ function renderSection({
     ...(summaryTable ? [summaryTable] : []),
     ...(rows.length > 0 ? overview : []),
     ...[...Map.groupBy(others, getCommandName)].flatMap(([name, variants]) => [
-      `### netq ${toObjectForm(name)}`,
+      `### netq ${name}`,
       ...variants.flatMap(renderCommand),
     ]),
   ]
 }
 
 function renderCommand(command: CliCommand): string[] {
-  const { summary, values = {} } = command
-  const examples = formatExamples(command)
+  const { summary, values = {}, examples = [] } = command
   const ownValues = getCommandGrammar(command).values.filter((name) => name in values)
   return [
     prose(toSentence(summary)),
     codeBlock('text', formatUsageLines(command).map(wrapUsage).join('\n')),
-    bullets(
-      ownValues.map((name) => `${code(renamePlaceholders(`<${name}>`))}: ${describeValue(command, name)}`),
-    ),
+    bullets(ownValues.map((name) => `${code(`<${name}>`)}: ${describeValue(command, name)}`)),
     ...(examples.length > 0
       ? [examples.length === 1 ? 'Example:' : 'Examples:', codeBlock('sh', examples.join('\n'))]
       : []),
@@ -391,20 +382,8 @@ function renderSharedValues(commands: readonly CliCommand[]): string {
   )
 }
 
-function renderAliases(commands: readonly CliCommand[]): string {
-  const uses = commands.flatMap((command) =>
-    Object.entries(command.aliases ?? {}).map(([alias, keyword]) => ({ alias, keyword, command })),
-  )
-  const rows = [...Map.groupBy(uses, ({ alias, keyword }) => `${alias} ${keyword}`).values()].map((same) => [
-    code(same[0]!.alias),
-    code(same[0]!.keyword),
-    codeList(same.map(({ command }) => toObjectForm(getCommandName(command)))),
-  ])
-  return table(['Earlier', 'Current', 'Commands'], rows)
-}
-
-/** Lists the first keywords of all commands, except those that may also be a leading hostname. */
+/** Lists the first keywords of all commands. */
 function listReservedHostnames(): string[] {
   const words = buildCommands(tables).map((command) => getCommandGrammar(command).prefixes[0]!)
-  return [...new Set(words)].filter((word) => !isLateKeyword('[<hostname>] show', word)).sort()
+  return [...new Set(words)].sort()
 }

@@ -45,7 +45,7 @@ export interface NotifierOverview {
   readonly warnings?: readonly string[]
 }
 
-/** Builds the output of `netq config ts show notifier json`, which every user may read. */
+/** Builds the output of `netq show channels json`, which every user may read. */
 export function toRedactedOverview({ settings, masterAddress: _, ...rest }: NotifierOverview): object {
   const overview = {
     ...rest,
@@ -57,7 +57,7 @@ export function toRedactedOverview({ settings, masterAddress: _, ...rest }: Noti
   return convertTimesToSeconds(overview, timeKeys) as object
 }
 
-/** Builds the output of `netq config ts show notifier`. */
+/** Builds the output of `netq show channels`. */
 export function formatNotifierOverview(overview: NotifierOverview, logFile: string, now: number): string {
   const { running, master, masterSilentSeconds, status, settings, behind, mistakes: errors } = overview
   const isMasterSending = !master && masterSilentSeconds === undefined

@@ -184,8 +184,8 @@ function defineTests(): void {
       expect((await machine.system('apt-get', 'purge', '--yes', ...packages)).status).toBe(0)
     }
     await expectSuccess({}, { options: '--limit netq_servers' })
-    await cluster.run('ts01', 'netq config ts set enrollment token')
-    const [token] = /^enrol_\S+/m.exec(await cluster.run('ts01', 'netq config ts add enrollment-token lab'))!
+    await cluster.run('ts01', 'netq set enrollment token')
+    const [token] = /^enrol_\S+/m.exec(await cluster.run('ts01', 'netq add enrollment-token lab'))!
     expect((await play({}, { options: '--limit switch' })).output).toMatch(/has not approved it yet/)
     const { output } = await expectSuccess({ netq_enrollment_token: token }, { options: '-v --limit switch' })
     expect(output).not.toContain(token)

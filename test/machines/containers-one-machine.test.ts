@@ -177,7 +177,7 @@ function defineTests(): void {
       await server.waitForOutput('netq config ts show backups json', /"file"/)
       await server.run("sed -i 's/^daily$/size 1/; /^maxsize/d' /etc/netq-logrotate.conf")
       await server.waitForOutput('ls /var/log/cts', /cts-auth\.log\.1/)
-      await server.run('netq config ts add api-token rotated')
+      await server.run('netq add api-token rotated')
       await expect.poll(() => server.readLogs()).toMatch(/^cts-auth \| .*api-token/m)
     })
 

@@ -72,14 +72,14 @@ function defineTests() {
   })
 
   it('replicates notifier settings to all servers with restricted file permissions', async () => {
-    const webhook = `netq config ts add notifier webhook hook url ${receiver.url} secret '${SECRET}'`
+    const webhook = `netq add channel webhook hook url ${receiver.url} secret '${SECRET}'`
     expect(await operator('ts02', webhook)).toContain('The change applies to all 3 servers')
-    await operator('ts02', 'netq config ts del notifier alerts')
-    await operator('ts02', "netq config ts add notifier filter 'no fans' rule type Fan output None")
+    await operator('ts02', 'netq del notifier alerts')
+    await operator('ts02', "netq add filter 'no fans' rule type Fan output None")
     for (const { name } of SERVERS) {
       await until(`${name} shows both`, async () => {
         const file = await root(name, 'cat /etc/netq/netq.yml')
-        const shown = await operator(name, 'netq config ts show notifier')
+        const shown = await operator(name, 'netq show channels')
         if (!file.includes(receiver.url) || !file.includes('no fans')) throw new Error(`netq.yml:\n${file}`)
         if (!/^hook +webhook /m.test(shown) || !/^no fans +type: Fan +None/m.test(shown))
           throw new Error(shown)
@@ -97,7 +97,7 @@ function defineTests() {
       })
     }
     await until('the active notifier has loaded it', async () => {
-      return /^hook .* (ok|nothing sent yet)/m.test(await operator('ts01', 'netq config ts show notifier'))
+      return /^hook .* (ok|nothing sent yet)/m.test(await operator('ts01', 'netq show channels'))
     })
   })
 

@@ -114,13 +114,12 @@ function defineTests() {
     // The receiver runs on the packaged Node and appends each request body to a file.
     const receiver = `require('node:http').createServer((q,a)=>{q.on('data',(d)=>require('node:fs').appendFileSync('/root/posted',d));q.on('end',()=>a.end())}).listen(8000,'127.0.0.1')`
     await machine.script(`systemd-run --unit=receiver /usr/lib/netq/node -e ${JSON.stringify(receiver)}`)
-    const add =
-      'netq config ts add notifier webhook ops url http://127.0.0.1:8000/hook secret sixteen-letters-x'
-    expect(await machine.type('cumulus', 'netq config ts del notifier alerts')).toMatchObject({ status: 0 })
+    const add = 'netq add channel webhook ops url http://127.0.0.1:8000/hook secret sixteen-letters-x'
+    expect(await machine.type('cumulus', 'netq del notifier alerts')).toMatchObject({ status: 0 })
     expect(await machine.type('cumulus', add)).toMatchObject({ status: 0 })
     await until(
       'the notifier has the receiver',
-      async () => /ops/.test((await machine.type('cumulus', 'netq config ts show notifier')).out),
+      async () => /ops/.test((await machine.type('cumulus', 'netq show channels')).out),
       LONG_MS,
     )
     await machine.system('ip', 'link', 'set', 'far3', 'down')

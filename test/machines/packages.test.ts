@@ -121,7 +121,7 @@ function defineTests() {
       file,
     )
     await until('it fails', async () =>
-      /^ts01 +it has a loopback/m.test((await machine.system('netq', 'check', 'own')).out),
+      /^ts01 +it has a loopback/m.test((await machine.system('netq', 'check', 'custom')).out),
     )
     await machine.system('rm', '-r', '/etc/netq/checks.d')
   })

@@ -54,7 +54,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
   const expectSettingsToReplicate = async () => {
     for (const writer of SERVERS)
       for (const probes of ['on', 'off']) {
-        await cluster.run(writer, `netq config ts set probes ${probes}`)
+        await cluster.run(writer, `netq set probes ${probes}`)
         await Promise.all(
           SERVERS.map((reader) =>
             expect.poll(() => query(reader, 'config ts show probes')).toMatchObject({ probes }),
@@ -143,7 +143,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
   else it('keeps refusing anonymous readers', async () => expect(await sendAnonymousQuery()).toBe('401'))
 
   it('recognizes the old node once read access is enrolled', async () => {
-    await cluster.run('ts01', 'netq config ts set read-access enrolled')
+    await cluster.run('ts01', 'netq set read-access enrolled')
     await expect.poll(sendAnonymousQuery).toBe('401')
     expect((await query('switch', 'show agents')).agents).not.toEqual([])
   })
@@ -194,14 +194,14 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     await cluster.run('switch', 'netq config restart agent')
     const hostsWithoutLogin =
       previous.protocol < PROTOCOL_VERSIONS.logins ? ['agent1', 'agent2', 'agent3'] : []
-    await expect.poll(() => query('ts01', 'config ts show store-access')).toMatchObject({ hostsWithoutLogin })
+    await expect.poll(() => query('ts01', 'show store-access')).toMatchObject({ hostsWithoutLogin })
     const harden = 'netq config ts harden yes'
     if (hostsWithoutLogin.length > 0)
       await cluster.waitForOutput('ts01', harden, /agent2 and agent3 cannot log in.*STILL OPEN/s)
     for (const host of hostsWithoutLogin)
-      await cluster.waitForOutput('ts01', `netq config ts revoke agent ${host}`, /^Revoked/)
+      await cluster.waitForOutput('ts01', `netq revoke agent ${host}`, /^Revoked/)
     await cluster.waitForOutput('ts01', harden, /(?<!Left out: )set store-access enrolled/)
-    await cluster.waitForOutput('ts02', 'netq config ts show store-access', /^Store access is enrolled.*\n$/)
+    await cluster.waitForOutput('ts02', 'netq show store-access', /^Store access is enrolled.*\n$/)
     expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
     await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
     await cluster.waitForOutput('switch', 'netq leaf01 show agents', /^leaf01 +Fresh/m)

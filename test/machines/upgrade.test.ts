@@ -133,11 +133,10 @@ function defineTests() {
   }, 600_000)
 
   it('holds new hosts for approval, and admits them when enrollment is open', async () => {
-    await cluster.run('ts01', 'netq config ts set enrollment approve')
+    await cluster.run('ts01', 'netq set enrollment approve')
     expect(await on('switch').system('hostname', 'leaf07')).toMatchObject({ status: 0 })
-    for (const name of SERVERS)
-      await cluster.waitForOutput(name, 'netq config ts show enrollment', /^leaf07 /m)
-    await cluster.run('ts02', 'netq config ts set enrollment open')
+    for (const name of SERVERS) await cluster.waitForOutput(name, 'netq show enrollment', /^leaf07 /m)
+    await cluster.run('ts02', 'netq set enrollment open')
     for (const name of SERVERS)
       await cluster.waitForOutput(name, 'netq leaf07 show agents', /^leaf07 +Fresh /m)
     expect(await on('switch').system('hostname', 'switch')).toMatchObject({ status: 0 })
@@ -147,11 +146,11 @@ function defineTests() {
   it("refuses and allows clear text with the services' real users", async () => {
     const everywhere = (choice: string) =>
       until(`clear text is ${choice}`, async () => {
-        const { out } = await on('ts02').type('cumulus', 'netq config ts show clear-text json')
+        const { out } = await on('ts02').type('cumulus', 'netq show clear-text json')
         const { servers } = JSON.parse(out) as { servers: { clearText: string }[] }
         return servers.every(({ clearText }) => clearText === choice)
       })
-    await cluster.run('ts01', 'netq config ts set clear-text refused')
+    await cluster.run('ts01', 'netq set clear-text refused')
     await everywhere('refused')
     await cluster.waitUntilHealthy()
     // Store clients and a restarted Redis reconnect as their real users.
@@ -163,7 +162,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
     await cluster.waitForOutput(replica, 'netq switch show agents', /^switch +Fresh /m)
     expect(await on(replica).system('cts-backup')).toMatchObject({ status: 0 })
-    await cluster.run('ts03', 'netq config ts set clear-text allowed')
+    await cluster.run('ts03', 'netq set clear-text allowed')
     await everywhere('allowed')
     await cluster.waitUntilHealthy()
   })

@@ -98,7 +98,7 @@ export class TestCluster extends LabCluster {
       server.extras = [...server.extras, 'netq-history']
       await server.services.start('netq-history')
       await until(`${server.name} records history`, async () => {
-        const { status, err } = await this.netq(server.name, 'show', 'past')
+        const { status, err } = await this.netq(server.name, 'show', 'storage')
         if (status !== 0) throw new Error(err)
         return true
       })

@@ -60,8 +60,8 @@ export class RecordedDemo {
     await progress.step(healthy!.title, async () => {
       await player.start()
       await this.waitUntilRecorded(Date.now())
-      await this.run('config ts learn baseline')
-      await this.run('config ts add snapshot healthy')
+      await this.run('learn baseline')
+      await this.run('add snapshot healthy')
       await sleep(PAUSE_MS)
     })
     // The demo is usable without a backup, for example on a nearly full disk. `check cluster` then says so.
@@ -73,7 +73,7 @@ export class RecordedDemo {
     await progress.step(outage!.title, async () => {
       await player.play(outage!)
       await this.waitForAlert('leaf03')
-      await this.run('config ts add snapshot outage')
+      await this.run('add snapshot outage')
       await sleep(PAUSE_MS)
     })
     await progress.step(repair!.title, async () => {

@@ -114,7 +114,7 @@ export class GrayTestbed {
     this.cluster.getServer(SERVER.name).extras = ['netq-history', 'netq-notifier']
     await this.cluster.start()
     // A run returns to each link within minutes, and every fault must page as a new one.
-    const disableFlapHold = () => expectSuccess(this.netq('config', 'ts', 'set', 'flap-hold', 'off'))
+    const disableFlapHold = () => expectSuccess(this.netq('set', 'flap-hold', 'off'))
     await until('the server accepts settings', () => disableFlapHold().then(() => true))
     if (this.options.hasProbes) await turnProbesOn(this.netq)
   }

@@ -32,7 +32,7 @@ export class SettingsChecker {
     const expected = [...this.expected]
     let names: string[] = []
     for (const server of servers) {
-      const { out, err, status } = await this.netq(server, 'config', 'ts', 'show', 'api-token', 'json')
+      const { out, err, status } = await this.netq(server, 'show', 'api-token', 'json')
       if (status !== 0) return `${server} does not list the tokens: ${`${err}${out}`.trim()}`
       names = out.match(/\btoken\d+\b/g) ?? []
       const lost = expected.filter(([name, { exists }]) => names.includes(name) !== exists)
@@ -46,7 +46,7 @@ export class SettingsChecker {
     if (await this.isStandalone(server)) return
     // A command that fails may or may not have made its change.
     this.expected.delete(name)
-    const { status } = await this.netq(server, 'config', 'ts', verb, 'api-token', name)
+    const { status } = await this.netq(server, verb, 'api-token', name)
     const origin = `${verb} api-token ${name} (saved on ${server} at ${new Date().toISOString()})`
     if (status === 0 && !(await this.isStandalone(server)))
       this.expected.set(name, { exists: verb === 'add', origin })

@@ -55,7 +55,7 @@ export class Pager {
       this.listeners.push(await publishInLab(network.inside(address), '127.0.0.1', port, WEBHOOK_PORT))
     }
     const channel = ['pager', 'url', `http://127.0.0.1:${WEBHOOK_PORT}/`, 'secret', 'the secret of this lab']
-    await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'add', 'notifier', 'webhook', ...channel))
+    await expectSuccess(cluster.netq('ts01', 'add', 'channel', 'webhook', ...channel))
   }
 
   stop(): void {

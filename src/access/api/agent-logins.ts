@@ -22,7 +22,7 @@ export async function editLogins(
   return writeSettingOnMaster(deps, role === 'master' ? deps.self : String(master), 'logins', edit)
 }
 
-/** Registers the agents' login requests, which netqd passes on, and `netq config ts revoke agent`. */
+/** Registers the agents' login requests, which netqd passes on, and `netq revoke agent`. */
 export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, agentLoginRoute, ({ input }) => editLogins(deps, { do: 'grant', ...input }))
   serveRoute(server, revokeAgentRoute, async ({ input: { hostname }, body }, reply) => {

@@ -58,7 +58,7 @@ export function classifyAuditEntry({ result, source, action }: AuditEntry): Audi
   return source === 'api' || action.startsWith('console ') ? 'access' : 'change'
 }
 
-/** Formats the action with its arguments: `netq config ts set limit name=rows amount=1000`. */
+/** Formats the action with its arguments: `netq set limit name=rows amount=1000`. */
 export function formatAuditAction({ action, arguments: args = {} }: AuditEntry): string {
   const quote = (value: unknown) => (/^[^\s"]+$/.test(String(value)) ? String(value) : JSON.stringify(value))
   return [action, ...Object.entries(args).map(([name, value]) => `${name}=${quote(value)}`)].join(' ')

@@ -1,5 +1,4 @@
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { isAbbreviation } from './abbreviations.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
 import { findPlaceholderType, isLeftToPrefix, isPlainWord, STANDARD_INPUT } from './placeholder-types.ts'
 
@@ -33,6 +32,9 @@ type Continuation = (state: MatchState) => void
 
 /** Enough for `Sat Dec 26 2026 06:00:00 GMT+0100` and the longer forms of `date`. */
 const MAX_VALUE_WORDS = 8
+
+export const isAbbreviation = (typed: string, keyword: string): boolean =>
+  typed !== '' && keyword.startsWith(typed)
 
 /**
  * Matches words (without `netq`) against a usage line, and returns every valid interpretation.
@@ -89,7 +91,7 @@ export function matchUsage(
 
   function walkWord(word: string, setsFlag: boolean, state: MatchState, next: Continuation): void {
     const typed = words[state.position]
-    if (typed === word || (abbreviate && typed !== undefined && isAbbreviation(typed, word, state.words))) {
+    if (typed === word || (abbreviate && typed !== undefined && isAbbreviation(typed, word))) {
       next({
         position: state.position + 1,
         args: setsFlag ? { ...state.args, [word]: true } : state.args,
@@ -136,8 +138,9 @@ export function matchUsage(
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
     const type = findPlaceholderType(name)
-    const isKeyword =
-      isCommandPrefix([...commandWords, typed]) || (grammar.keywords.has(typed) && !type?.acceptsKeywords)
+    // No option can come first, so a leading hostname may be named like one: `probe diff 2h 1h`.
+    const isOption = state.position > 0 && grammar.keywords.has(typed) && !type?.acceptsKeywords
+    const isKeyword = isOption || isCommandPrefix([...commandWords, typed])
     if (isKeyword && !isUnreserved(typed, name)) return ''
     if (isLeftToPrefix(name, typed, grammar.values)) return ''
     if (type) return type.accepts(typed) ? undefined : type.expected

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { toCheckKeyword } from '../../query/definitions/check-specs.ts'
 import { SITE_FAILURE_KINDS, SITE_FAILURES } from '../../settings/sites/failure.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
@@ -205,12 +206,12 @@ export const queryWarnings = defineCatalog({
   unverified: defineMessage(
     { check: safeTextSchema, items: numberFactSchema },
     (f) =>
-      `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, f.check === 'coverage' ? 'table' : 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
+      `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, f.check === 'coverage' ? 'table' : 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${toCheckKeyword(f.check)}`,
   ),
   'cut-short': defineMessage(
     { check: safeTextSchema, items: numberFactSchema, why: safeTextSchema },
     (f) =>
-      `INCOMPLETE: a limit or deadline cut check ${f.check} short, so it may miss failures: ${f.why}. For the ${pluralize(f.items, 'item')} affected, see "Not checked" in: netq check ${f.check}`,
+      `INCOMPLETE: a limit or deadline cut check ${f.check} short, so it may miss failures: ${f.why}. For the ${pluralize(f.items, 'item')} affected, see "Not checked" in: netq check ${toCheckKeyword(f.check)}`,
   ),
   'capacity-unknown': defineMessage(
     { ports: safeTextSchema },

@@ -125,9 +125,9 @@ export function resolvePaths(root: string) {
     agentStatus: under('run/netq/netq-agent.json'),
     /** Which filesystems were writable when the agent first saw them. */
     agentMounts: under('run/netq/netq-agent-mounts.json'),
-    /** Status of the running notifier, for `netq config ts show notifier`. */
+    /** Status of the running notifier, for `netq show channels`. */
     notifierStatus: under('run/netq/netq-notifier.json'),
-    /** The proxy variables of the running notifier, for `netq config ts notifier test`. */
+    /** The proxy variables of the running notifier, for `netq test channel`. */
     notifierProxyEnvironment: under('run/netq/netq-notifier-proxy.json'),
     netqdSocket: under('run/netq/netqd.sock'),
     /** Exists while netqd is idle or resuming, and so needs longer to respond. */

@@ -117,7 +117,7 @@ export const EXIT_LINE_PREFIX = '\u0000exit '
 /** The cluster state that cts-auth provides to the other local daemons. */
 export type ClusterView = SchemaOutput<typeof clusterViewSchema>
 
-/** The body of `netq config ts add|del notifier ...`. */
+/** The body of `netq add|del notifier ...`. */
 export type NotifierConfigEdit =
   | {
       readonly do: 'add-integration'

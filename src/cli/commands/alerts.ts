@@ -27,7 +27,6 @@ export const alertCommands: AdminCommandSpecs = {
   },
   'accept alert <alert-id> [comment <remark>...]': {
     summary: 'Close a firing alert by accepting the present state, such as a port that is unplugged for good',
-    aliases: { close: 'accept' },
     values: { remark: `up to ${MAX_COMMENT_CHARS} characters, shown with the alert` },
     examples: ["netq accept alert 12 comment 'server02 is retired'"],
     route: acceptAlertRoute,
@@ -74,7 +73,7 @@ export const silenceCommands: AdminCommandSpecs = {
     body: (args) => ({ name: args.name, interface: args.interface }),
   },
   // On the route of the form without `from`, an older server would ignore the start and silence at once.
-  [`config ts add notifier silence <key> <value> from <start> ${SILENCE_END} [weekly] ${COMMENT}`]: {
+  [`add notifier silence <key> <value> from <start> ${SILENCE_END} [weekly] ${COMMENT}`]: {
     summary: 'Silence matching events from a later time on',
     values: { ...RULE_HELP, ...WINDOW_HELP },
     route: addSilenceRoute,

@@ -11,7 +11,6 @@ import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
 import { toPortableTimes } from '../core/time-arguments.ts'
-import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
@@ -102,18 +101,9 @@ function toTraceResultsCommand(keyword: string, { name, usage }: QuerySpec, summ
   }
 }
 
-/** Queries whose CLI keyword has been renamed, while their name in the API has not. */
-const QUERY_ALIASES = new Map<QuerySpec, Readonly<Record<string, string>>>([
-  [builtinQueries.past, { past: 'storage' }],
-  [checkSpecs.own, { own: 'custom' }],
-])
-
-function toQueryCommand(spec: QuerySpec): CliCommand {
-  const { name: question, usage, summary } = spec
-  const aliases = QUERY_ALIASES.get(spec)
+function toQueryCommand({ name: question, usage, summary }: QuerySpec): CliCommand {
   return {
-    usage: `[<hostname>] ${aliases ? replaceKeywords(usage, aliases) : usage}`,
-    ...(aliases && { aliases }),
+    usage: `[<hostname>] ${usage}`,
     summary,
     handledBy: 'netqd',
     queryName: question,
@@ -289,7 +279,6 @@ const helpCommands: readonly CliCommand[] = [
   },
   {
     usage: EXAMPLE_USAGE,
-    aliases: { past: 'history' },
     summary: 'Show step-by-step examples of common tasks',
     handledBy: 'here',
     run: printExample,

@@ -2,7 +2,6 @@ import { compileUsage, type UsageGrammar } from '../../base/grammar/grammar.ts'
 import { findPlaceholderHelp, type PlaceholderHelp } from '../../base/grammar/placeholder-types.ts'
 import type { AdminRoute } from '../../base/protocol/route.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { renamePlaceholders, toObjectForm } from '../parse/object-forms.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './target-servers.ts'
 
@@ -31,8 +30,6 @@ interface CommandHelp {
   readonly usage: string
   /** Shown in help instead of `usage`, for commands that parse loosely in order to give better errors. */
   readonly displayUsage?: readonly string[]
-  /** Maps the earlier spelling of a keyword to the one in `usage`; see parse/aliases.ts. */
-  readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
   /** Help for values whose names are not described in base/grammar/placeholder-types.ts. */
   readonly values?: Readonly<Record<string, PlaceholderHelp | string>>
@@ -85,10 +82,10 @@ interface AdminCommandSpec
 /** Declares cts-auth commands by their usage lines, without the `json` option that they all share. */
 export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 
-/** Commands other than `config ts show` mutate by default. Those that accept `yes` need confirmation. */
+/** Commands other than `show` and `config ts show` mutate by default. Those that accept `yes` need confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
   return Object.entries(specs).map(([usage, { route, body, displayUsage, ...spec }]) => ({
-    mutates: usage.split(' ')[2] !== 'show',
+    mutates: !/^(config ts )?show /.test(usage),
     ...spec,
     usage: `${usage} [json]`,
     ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),
@@ -108,19 +105,8 @@ export function getCommandGrammar(command: CliCommand): UsageGrammar {
 
 /** Returns the usage lines shown in help, including `netq`. */
 export function formatUsageLines(command: CliCommand): string[] {
-  return (command.displayUsage ?? [command.usage]).map(
-    (line) => `netq ${renamePlaceholders(toObjectForm(line))}`,
-  )
+  return (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
 }
-
-/** Also has the earlier forms that start with `config ts`. */
-export function listUsageForms(command: CliCommand): string[] {
-  const earlier = (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
-  return [...new Set([...formatUsageLines(command), ...earlier])]
-}
-
-export const formatExamples = ({ examples = [] }: CliCommand): string[] =>
-  examples.map((example) => example.replace(/(?<=^netq ).*/, toObjectForm))
 
 export function getValueHelp(command: CliCommand, name: string): PlaceholderHelp | undefined {
   const help = command.values?.[name] ?? findPlaceholderHelp(name)

@@ -11,7 +11,6 @@ import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { type ParsedErrorResponse, parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { toObjectForm } from '../parse/object-forms.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
@@ -330,32 +329,32 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'accept device': 'show devices',
   'record device': 'show devices',
   'del device': 'show devices',
-  'check all save': 'config ts show snapshot',
-  'config ts accept agent': 'config ts show enrollment',
-  'config ts add enrollment-token': 'config ts show enrollment',
-  'config ts del enrollment-token': 'config ts show enrollment',
-  'config ts accept loss': 'check reachability',
-  'config ts learn baseline': 'check reachability',
-  'config ts add label': 'show labels',
-  'config ts del label': 'show labels',
-  'config ts import labels': 'show labels',
-  'config ts del imported-labels': 'show labels',
+  'check all save': 'show snapshot',
+  'accept agent': 'show enrollment',
+  'add enrollment-token': 'show enrollment',
+  'del enrollment-token': 'show enrollment',
+  'accept loss': 'check reachability',
+  'learn baseline': 'check reachability',
+  'add label': 'show labels',
+  'del label': 'show labels',
+  'import labels': 'show labels',
+  'del imported-labels': 'show labels',
+  'add filter': 'show channels',
   'config ts harden': 'config ts show security',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.
-  'config ts': 'config ts show notifier',
+  'config ts': 'show channels',
 }
 
-/** Maps `config ts set limit` to `config ts show limits`, and so on. Defaults to `config ts show server`. */
+/** Maps `set limit` to `show limits`, and so on. Defaults to `config ts show server`. */
 function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliCommand[]): string {
   const leadingKeywords = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
-  const [, , third, fourth] = leadingKeywords(usage).split(' ')
-  const usages = commands.map((command) => leadingKeywords(command.usage))
-  const matches = [fourth, third].flatMap((name) => {
-    const showCommand = `config ts show ${name}`
-    return usages.find((usage) => usage === showCommand || usage === `${showCommand}s`) ?? []
-  })
-  return VERIFY_COMMANDS[leadingKeywords(usage)] ?? matches[0] ?? 'config ts show server'
+  const [, noun] = leadingKeywords(usage).replace('config ts ', '').split(' ')
+  const showPattern = new RegExp(`^(config ts )?show ${noun === 'notifier' ? 'channel' : noun}s?$`)
+  const showCommand = commands
+    .map((command) => leadingKeywords(command.usage))
+    .find((one) => showPattern.test(one))
+  return VERIFY_COMMANDS[leadingKeywords(usage)] ?? showCommand ?? 'config ts show server'
 }
 
 /** Explains why no daemon responded, and what to do next. */
@@ -375,9 +374,7 @@ function formatUnreachableError(
   const noneRunning = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
     const verifyCommand = findVerifyCommand(command, commands)
-    lines.push(
-      `The change may or may not have been applied. To check, run: netq ${toObjectForm(verifyCommand)}`,
-    )
+    lines.push(`The change may or may not have been applied. To check, run: netq ${verifyCommand}`)
   } else if (command.mutates) lines.push('Nothing was changed.')
   // systemd restarts a daemon that fails at startup and keeps its socket open; only the log shows the cause.
   if (!noneRunning && onlyFailure)

@@ -25,7 +25,6 @@ import {
   readCliTargets,
 } from '../core/target-servers.ts'
 import { findPartialMatches, selectReading } from './match.ts'
-import { toObjectForm } from './object-forms.ts'
 
 /** Hidden subcommand through which the shell scripts request completions. */
 export const COMPLETE_SUBCOMMAND = '__complete'
@@ -133,7 +132,6 @@ export async function completeCommandLine(
   )
   const keywords = [
     ...matches.flatMap(({ match }) => match.expectedKeywords),
-    ...listObjectWords(commands, before),
     ...(labs ? listWatchLabWords(before) : []),
   ].sort()
   const lookups = new Map<string, Promise<readonly string[]>>()
@@ -155,16 +153,6 @@ export async function completeCommandLine(
   // bash inserts completions verbatim inside quotes, so a name reported by any host could close the quote.
   const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
   return filterByPrefix([...keywords, ...names.filter(isSafe)], typed)
-}
-
-/** Lists the verbs or nouns of the commands that help shows without `config ts`. */
-function listObjectWords(commands: readonly CliCommand[], before: readonly string[]): string[] {
-  // The rarer verbs would get in the way of hostnames: `learn` in that of `leaf01`.
-  if (before.length !== 1) return before.length === 0 ? ['set'] : []
-  return commands.flatMap(({ usage }) => {
-    const form = toObjectForm(usage).split(' ')
-    return form.join(' ') !== usage && form[0] === before[0] ? form[1]! : []
-  })
 }
 
 type NameLookup =

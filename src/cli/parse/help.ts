@@ -5,14 +5,11 @@ import {
   type CliCommand,
   type CommandContext,
   type CommandHandler,
-  formatExamples,
   formatUsageLines,
   getCommandGrammar,
   getValueHelp,
-  listUsageForms,
 } from '../core/command.ts'
 import { type CommandIo, printResult } from '../core/io.ts'
-import { listAllSpellings } from './aliases.ts'
 import {
   findCommand,
   findCommandContinuations,
@@ -20,7 +17,6 @@ import {
   joinAlternatives,
   quoteWordsForError,
 } from './match.ts'
-import { renamePlaceholders } from './object-forms.ts'
 import { mayContainSecret } from './secret-words.ts'
 
 const DEMO_LINES = `  netq demo                           run three servers and an agent locally
@@ -77,9 +73,7 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
       const text = getText(command).toLowerCase()
       return keywords.every((keyword) => text.includes(keyword))
     })
-  const byUsage = search((command) =>
-    [...listUsageForms(command), ...Object.keys(command.aliases ?? {})].join(' '),
-  )
+  const byUsage = search((command) => formatUsageLines(command).join(' '))
   // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
@@ -89,7 +83,7 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
 }
 
 export const printHelpList: CommandHandler = (_args, { io, commands }) =>
-  printResult(io, `${listAllSpellings(listDocumented(commands)).flatMap(listUsageForms).join('\n')}\n`)
+  printResult(io, `${listDocumented(commands).flatMap(formatUsageLines).join('\n')}\n`)
 
 export const printVerboseHelp: CommandHandler = (_args, { io, commands }) =>
   printCommands(listDocumented(commands), io)
@@ -108,7 +102,7 @@ export async function printContextHelp(
   await printCommands(matching, io)
   const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
   const subject = mayContainSecret(words) ? 'The command' : quoteWordsForError(words)
-  return printResult(io, `\n${subject} ${renamePlaceholders(hint)}.\n`)
+  return printResult(io, `\n${subject} ${hint}.\n`)
 }
 
 const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
@@ -117,15 +111,14 @@ const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
 function formatCommandHelp(command: CliCommand): string {
   const values = getCommandGrammar(command).values.flatMap((name) => {
     const description = getValueHelp(command, name)?.description
-    return description === undefined ? [] : [[renamePlaceholders(`<${name}>`), description] as const]
+    return description === undefined ? [] : [[`<${name}>`, description] as const]
   })
   const width = Math.max(...values.map(([name]) => name.length))
   const lines = [
     ...formatUsageLines(command),
     `    ${command.summary}`,
     ...values.map(([name, description]) => `    ${name.padEnd(width)}  ${description}`),
-    ...Object.entries(command.aliases ?? {}).map(([alias, word]) => `    ${alias} is an alias for ${word}`),
-    ...formatExamples(command).map((example) => `    e.g. ${example}`),
+    ...(command.examples ?? []).map((example) => `    e.g. ${example}`),
   ]
   return lines.map((line) => `${line}\n`).join('')
 }

@@ -1,6 +1,9 @@
-import { isAbbreviation } from '../../base/grammar/abbreviations.ts'
-import { isLateKeyword } from '../../base/grammar/late-keywords.ts'
-import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../base/grammar/match.ts'
+import {
+  isAbbreviation,
+  matchUsage,
+  type UsageInterpretation,
+  type UsageMatch,
+} from '../../base/grammar/match.ts'
 import { normalizeArguments } from '../../base/grammar/normalize-arguments.ts'
 import { findPlaceholderType } from '../../base/grammar/placeholder-types.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
@@ -14,14 +17,8 @@ import {
   getCommandGrammar,
   mayMatchCommand,
 } from '../core/command.ts'
-import {
-  containsAlias,
-  listAllSpellings,
-  spellWithAliases,
-  toCanonicalArgs,
-  toCanonicalCommand,
-} from './aliases.ts'
-import { addsChannel, listObjectReadings, renamePlaceholders, toTypedForm } from './object-forms.ts'
+import { findNvidiaReading } from './nvidia-spellings.ts'
+import { addsChannel, listObjectReadings } from './object-forms.ts'
 import { adviseOnOtherTool } from './other-tools.ts'
 import { findRepairs } from './repairs.ts'
 import {
@@ -65,17 +62,13 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   // `resolve` looks up addresses, and no address is named `alert`.
   if (words[0] === 'resolve' && /^alerts?$/.test(words[1] ?? '')) return suggestAcceptance(words[2])
   if (hasSiteToken(words)) return SITE_TOKEN_PROBLEM
-  const found = matchCommand(commands, words)
-  if (found && 'command' in found) return found
-  const fallback =
-    matchVendorReading(commands, words) ??
-    matchLateKeywordAsName(commands, words) ??
-    matchObjectForm(commands, words) ??
-    found ??
-    diagnoseHabit(commands, words) ??
-    diagnoseReading(commands, words)
-  if ('problem' in fallback && mayContainSecret(words)) return diagnoseWithoutQuoting(commands, words)
-  return namesThreshold(words) ? withThresholdWording(fallback) : fallback
+  const exact = matchKeywords(commands, words, false)
+  if (exact && 'command' in exact) return exact
+  const found =
+    // A whole word comes before an abbreviation: `show node` is not `show node-summary`.
+    matchObjectForm(commands, words, false) ?? matchLeniently(commands, words, exact)
+  if ('problem' in found && mayContainSecret(words)) return diagnoseWithoutQuoting(commands, words)
+  return namesThreshold(words) ? withThresholdWording(found) : found
 }
 
 function withThresholdWording(found: CommandMatch): CommandMatch {
@@ -85,19 +78,54 @@ function withThresholdWording(found: CommandMatch): CommandMatch {
   return { command: { ...command, messages: THRESHOLD_MESSAGES }, args }
 }
 
-function matchObjectForm(commands: Commands, words: Words): CommandMatch | undefined {
-  const readings = listObjectReadings(words, createCommandPrefixTest(listAllSpellings(commands)))
+/** Tries abbreviations and the spellings of other CLIs, and otherwise explains the mistake. */
+function matchLeniently(commands: Commands, words: Words, exact: CommandMatch | undefined): CommandMatch {
+  const found = exact ?? matchKeywords(commands, words, true)
+  if (found && 'command' in found) return found
+  return (
+    matchVendorReading(commands, words) ??
+    matchObjectForm(commands, words, true) ??
+    found ??
+    diagnoseKeywordAsHost(commands, words) ??
+    diagnoseHabit(commands, words) ??
+    diagnoseReading(commands, words)
+  )
+}
+
+function matchObjectForm(commands: Commands, words: Words, abbreviate: boolean): CommandMatch | undefined {
+  const nvidiaReading = findNvidiaReading(words)
+  const readings = nvidiaReading
+    ? [nvidiaReading]
+    : listObjectReadings(words, createCommandPrefixTest(commands))
   return readings
     .values()
-    .map((reading) => matchCommand(commands, reading) ?? matchLateKeywordAsName(commands, reading))
+    .map((reading) =>
+      abbreviate ? matchCommand(commands, reading) : matchKeywords(commands, reading, false),
+    )
     .find((found) => found && 'command' in found)
 }
 
 /** Returns the command that the words stand for, for its help, completions and errors. */
 export function selectReading(commands: Commands, words: Words): Words {
+  const nvidiaReading = findNvidiaReading(words)
+  if (nvidiaReading) return nvidiaReading
   const isCommandPrefix = createCommandPrefixTest(commands)
   if (isCommandPrefix(words.slice(0, 2)) || isCommandPrefix(words.slice(1, 3))) return words
   return listObjectReadings(words, isCommandPrefix)[0] ?? words
+}
+
+/** Explains how to select a host that is named like a keyword, as in `test show bgp`. */
+function diagnoseKeywordAsHost(commands: Commands, [host = '', ...rest]: Words): UsageProblem | undefined {
+  // `config show bgp` is a mistaken `config` command.
+  const isCommandPrefix = createCommandPrefixTest(commands)
+  if (!isCommandPrefix([host]) || isCommandPrefix([host, ...rest.slice(0, 1)])) return undefined
+  const found = matchCommand(commands, rest)
+  if (!found || !('command' in found) || !getCommandGrammar(found.command).takesHostname) return undefined
+  if (found.args.hostname !== undefined) return undefined
+  return {
+    problem: `${quoteWordsForError([host])} is a keyword. To select a host of that name, write it as a pattern:`,
+    usage: [toPrintable(`netq '${host.slice(0, -1)}[${host.at(-1)}]' ${rest.join(' ')}`)],
+  }
 }
 
 /** Recognizes the vocabulary and the word order of other tools. The suggestions are never run. */
@@ -112,7 +140,7 @@ function diagnoseHabit(commands: Commands, words: Words): UsageProblem | undefin
   if (words.length < 2 || isMistypedKeyword(commands, words)) return undefined
   const repairs = findRepairs(words, (line, isLenient) => {
     let found = matchCommand(commands, line)
-    if (isLenient) found ??= matchVendorReading(commands, line) ?? matchObjectForm(commands, line)
+    if (isLenient) found ??= matchVendorReading(commands, line) ?? matchObjectForm(commands, line, true)
     return found && 'command' in found ? found : undefined
   })
   if (repairs.length === 0) return undefined
@@ -125,13 +153,9 @@ function diagnoseHabit(commands: Commands, words: Words): UsageProblem | undefin
 
 function diagnoseReading(commands: Commands, words: Words): UsageProblem {
   const reading = selectReading(commands, words)
-  const found = diagnoseUnknown(selectSpelling(commands, reading), reading)
-  const problem = renamePlaceholders(found.problem)
-  if (words[0] === 'config') return { ...found, problem }
-  const shorten = (text: string) =>
-    text.replace(/(?<=`|netq )config ts [^`]*/g, (command) => toTypedForm(command, words))
-  const quoted = problem.replace(quoteWordsForError(reading), () => quoteWordsForError(words))
-  return { ...found, problem: shorten(quoted), usage: found.usage.map(shorten) }
+  const found = diagnoseUnknown(commands, reading)
+  const problem = found.problem.replace(quoteWordsForError(reading), () => quoteWordsForError(words))
+  return { ...found, problem }
 }
 
 /** Locates the mistake by the number of its word. */
@@ -173,16 +197,6 @@ const suggestAcceptance = (id = ''): UsageProblem => ({
   usage: [`netq accept alert ${/^\d+$/.test(id) ? id : '<alert-id>'}`],
 })
 
-/** Matches a name that became a keyword in a later release, such as the host in `add show bgp`. */
-function matchLateKeywordAsName(commands: Commands, words: Words): CommandMatch | undefined {
-  for (const spelling of [spellWithAliases(commands), commands]) {
-    const candidates = spelling.filter(({ usage }) => words.some((word) => isLateKeyword(usage, word)))
-    const found = matchSpelling(spelling, words, true, candidates, true)
-    if (found && 'command' in found) return found
-  }
-  return undefined
-}
-
 /** Matches a habit from another CLI, such as `show ip bgp summary`. */
 function matchVendorReading(commands: Commands, words: Words): CommandMatch | undefined {
   for (const reading of listVendorReadings(words)) {
@@ -195,52 +209,22 @@ function matchVendorReading(commands: Commands, words: Words): CommandMatch | un
   return undefined
 }
 
-const hasAliases = ({ aliases }: CliCommand) => aliases !== undefined
-
-/** Usage errors refer to the current keywords, unless the user has typed an alias. */
-const selectSpelling = (commands: Commands, words: Words) =>
-  containsAlias(commands, words) ? spellWithAliases(commands) : commands
-
 /** Returns undefined if no command matches. */
-function matchCommand(commands: Commands, words: Words): CommandMatch | undefined {
-  const aliased = spellWithAliases(commands)
-  const exact = matchSpelling(commands, words, false) ?? matchSpelling(aliased, words, false)
-  if (exact) return exact
-  // The aliases are the older keywords, so their abbreviations take precedence.
-  const established = matchSpelling(aliased, words, true)
-  if (established && 'command' in established) return established
-  if (established) return matchSpelling(commands, words, true) ?? established
-  return matchSpelling(commands, words, true, commands.filter(hasAliases))
-}
+const matchCommand = (commands: Commands, words: Words): CommandMatch | undefined =>
+  matchKeywords(commands, words, false) ?? matchKeywords(commands, words, true)
 
-function matchSpelling(
-  commands: Commands,
-  words: Words,
-  abbreviate: boolean,
-  candidates = commands,
-  allowsLateKeywords = false,
-): CommandMatch | undefined {
+function matchKeywords(commands: Commands, words: Words, abbreviate: boolean): CommandMatch | undefined {
   const isCommandPrefix = createCommandPrefixTest(commands)
-  const hits = candidates.flatMap((command) => {
+  const hits = commands.flatMap((command) => {
     if (!mayMatchCommand(command, words, abbreviate)) return []
-    const isUnreserved = (word: string) => allowsLateKeywords && isLateKeyword(command.usage, word)
-    const { parses } = matchUsage(
-      getCommandGrammar(command),
-      words,
-      isCommandPrefix,
-      abbreviate,
-      isUnreserved,
-    )
+    const { parses } = matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate)
     return parses.map((parse) => ({ command, parse }))
   })
-  const leastAbbreviated = selectLowest(hits, ({ parse }) => parse.abbreviated)
-  const closest = allowsLateKeywords ? selectLowest(leastAbbreviated, countLateNames) : leastAbbreviated
-  const best = preferUnhyphenated(closest, words)
+  const best = preferUnhyphenated(selectLeastAbbreviated(hits), words)
   if (best.length === 0) return undefined
   const { command, parse } = best[0]!
-  const ambiguity = findAmbiguity(commands, words, best)
-  const args = toCanonicalArgs(command, normalizeArguments(getCommandGrammar(command), parse.args))
-  return ambiguity ?? { command: toCanonicalCommand(command), args }
+  const args = normalizeArguments(getCommandGrammar(command), parse.args)
+  return findAmbiguity(commands, words, best) ?? { command, args }
 }
 
 /** Lists the keywords that may follow the words, which may be abbreviated. */
@@ -258,7 +242,7 @@ export function findCommandContinuations(
   const matches = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
   const next = (pick: (match: UsageMatch) => Words) => sortUnique(matches.flatMap(({ match }) => pick(match)))
   return {
-    matching: matches.map(({ command }) => toCanonicalCommand(command)),
+    matching: matches.map(({ command }) => command),
     next: [...next((match) => match.expectedKeywords), ...next((match) => match.expectedValues)],
   }
 }
@@ -275,18 +259,16 @@ export function findPartialMatches(
   words: Words,
   isUseful: (partial: PartialMatch) => boolean,
 ): PartialMatch[] {
+  const isCommandPrefix = createCommandPrefixTest(commands)
   for (const abbreviate of [false, true]) {
-    for (const spelling of [commands, spellWithAliases(commands)]) {
-      const isCommandPrefix = createCommandPrefixTest(spelling)
-      const matches = (spelling === commands ? spelling : spelling.filter(hasAliases))
-        .filter((command) => mayMatchCommand(command, words, abbreviate))
-        .map((command) => ({
-          command,
-          match: matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate),
-        }))
-        .filter(({ match }) => match.consumed === words.length)
-      if (matches.some(isUseful)) return matches
-    }
+    const matches = commands
+      .filter((command) => mayMatchCommand(command, words, abbreviate))
+      .map((command) => ({
+        command,
+        match: matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate),
+      }))
+      .filter(({ match }) => match.consumed === words.length)
+    if (matches.some(isUseful)) return matches
   }
   return []
 }
@@ -304,17 +286,12 @@ interface Hit {
   readonly parse: UsageInterpretation
 }
 
-function selectLowest(hits: readonly Hit[], measure: (hit: Hit) => number): readonly Hit[] {
-  const lowest = Math.min(...hits.map(measure))
-  return hits.filter((hit) => measure(hit) === lowest)
+function selectLeastAbbreviated(hits: readonly Hit[]): readonly Hit[] {
+  const fewest = Math.min(...hits.map(({ parse }) => parse.abbreviated))
+  return hits.filter(({ parse }) => parse.abbreviated === fewest)
 }
 
-/** A late keyword stays a keyword wherever it can: `diff isis 1h tunnel` has one name, the snapshot. */
-const countLateNames = ({ command, parse }: Hit): number =>
-  Object.values(parse.args).filter((value) => value !== true && isLateKeyword(command.usage, `${value}`))
-    .length
-
-/** Unhyphenated keywords win: `int` means `interfaces`, not `interface-stats`. */
+/** Unhyphenated keywords win: `interf` means `interfaces`, not `interface-stats`. */
 function preferUnhyphenated(hits: readonly Hit[], words: Words): readonly Hit[] {
   const unhyphenated = hits.filter(
     ({ parse }) => !parse.words.some((word, index) => word !== words[index] && word.includes('-')),
@@ -331,7 +308,7 @@ function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): 
       if (intended === typed) continue
       const before = parse.words.slice(0, index)
       const alternatives = listNextKeywords(commands, before).filter(
-        (word) => isAbbreviation(typed, word, before) && (intended.includes('-') || !word.includes('-')),
+        (word) => isAbbreviation(typed, word) && (intended.includes('-') || !word.includes('-')),
       )
       if (alternatives.length > 1)
         return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(alternatives)}.`, usage }
@@ -358,6 +335,10 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   const lowercaseMatch = lowercased.join() === words.join() ? undefined : matchCommand(commands, lowercased)
   if (lowercaseMatch && 'command' in lowercaseMatch)
     return { problem: formatUnknown(lowercased.join(' ')), usage: formatUsageLines(lowercaseMatch.command) }
+  const unprefixed = words.slice(0, 2).join(' ') === 'config ts' ? words.slice(2) : []
+  const misplaced = unprefixed.length > 1 && findCommand(commands, unprefixed)
+  if (misplaced && 'command' in misplaced)
+    return { problem: formatUnknown(unprefixed.join(' ')), usage: formatUsageLines(misplaced.command) }
   const [first = '', ...rest] = words
   const hostless = findPlaceholderType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
   if (hostless && 'command' in hostless && !getCommandGrammar(hostless.command).takesHostname) {

@@ -18,28 +18,12 @@ const VERBS: ReadonlyMap<string, Words> = new Map(
 
 export const CHANNEL_TYPES: Words = ['slack', 'pagerduty', 'webhook', 'email', 'alertmanager']
 
-export const addsChannel = (usage: string): boolean =>
-  CHANNEL_TYPES.some((type) => usage.split(' ', 5).join(' ') === toChannelCommand(type))
-
-const toChannelCommand = (type: string): string => `config ts add notifier ${type}`
-
-/** The forms that help shows, where they are more than the command without `config ts`. */
-const RENAMED: readonly (readonly [form: string, command: string])[] = [
-  ...CHANNEL_TYPES.map((type) => [`add channel ${type}`, toChannelCommand(type)] as const),
-  ['add filter', 'config ts add notifier filter'],
-  ['del filter', 'config ts del notifier filter'],
-  ['test channel', 'config ts notifier test'],
-  ['show channels', 'config ts show notifier'],
-]
+export const addsChannel = (usage: string): boolean => usage.startsWith('add channel ')
 
 /** By the verb and the singular noun. */
 const SYNONYMS: ReadonlyMap<string, Words> = new Map(
   Object.entries({
-    'add channel': ['config ts add notifier'],
-    'show channel': ['config ts show notifier'],
-    'test channel': ['config ts notifier test'],
-    'add filter': ['config ts add notifier filter'],
-    'del filter': ['config ts del notifier filter'],
+    'del filter': ['del notifier filter'],
     'add threshold': ['add tca', 'add tca event_id'],
     'set threshold': ['add tca tca_id'],
     'del threshold': ['del tca tca_id', 'del tca'],
@@ -50,7 +34,7 @@ const SYNONYMS: ReadonlyMap<string, Words> = new Map(
     'del change': ['change delete'],
     'show planned-change': ['change list', 'change report'],
     'show trace': ['show trace summary'],
-    'show enrollment-token': ['config ts show enrollment'],
+    'show enrollment-token': ['show enrollment'],
     'show impact': ['show impact nodes'],
     'show node': ['show agents'],
     'show host': ['show agents'],
@@ -68,28 +52,8 @@ const SYNONYMS: ReadonlyMap<string, Words> = new Map(
   }),
 )
 
-/** The spellings of NetQ 2 and later. */
-const LATER_SPELLINGS: readonly (readonly [typed: string, meant: string])[] = [
-  ['config add agent server', 'config add server'],
-  ['config add cli server', 'config add server'],
-  ['config del agent server', 'config del server'],
-  ['add notification channel', 'config ts add notifier'],
-  ['add notification filter', 'config ts add notifier filter'],
-  ['add notification rule', 'config ts add notifier filter'],
-  ['del notification channel', 'del channel'],
-  ['del notification filter', 'config ts del notifier filter'],
-  ...['channel', 'filter', 'rule'].map(
-    (noun) => [`show notification ${noun}`, 'config ts show notifier'] as const,
-  ),
-]
-
 /** Lists the commands that the words may stand for. Each starts with valid keywords. */
 export function listObjectReadings(words: Words, isCommandPrefix: CommandPrefixTest): string[][] {
-  for (const [typed, meant] of LATER_SPELLINGS) {
-    const count = typed.split(' ').length
-    const rest = words.slice(count).map((word) => (word === 'integration-key' ? `api-${word}` : word))
-    if (words.slice(0, count).join(' ') === typed) return [[...meant.split(' '), ...rest]]
-  }
   const [first = '', second = '', ...rest] = words
   if (!VERBS.has(first)) return isCommandPrefix([first]) ? [] : listHostReadings(words, isCommandPrefix)
   const singular = second.replace(/s$/, '')
@@ -116,26 +80,4 @@ function listHostReadings([host = '', ...rest]: Words, isCommandPrefix: CommandP
   return listObjectReadings(rest, isCommandPrefix).flatMap((one) =>
     one[0] === 'show' ? [[host, ...one]] : [],
   )
-}
-
-/** These concern the servers themselves, or their short form is a query. */
-const LONG_FORM_PATTERN =
-  /^config ts (\w+ (server|history|backups|security|drill|certificate)|show (probes|retention|validation))\b/
-
-/** `<integration>` keeps its name in the grammar, where it is the key of a released argument. */
-export const renamePlaceholders = (text: string): string => text.replaceAll('<integration>', '<channel>')
-
-/** Returns a usage line or an example, without `netq`, in the form that help shows. */
-export function toObjectForm(line: string): string {
-  const [form, command = ''] = RENAMED.find(([, one]) => `${line} `.startsWith(`${one} `)) ?? []
-  if (form) return form + line.slice(command.length)
-  const [, verb = ''] = /^config ts (\S+) /.exec(line) ?? []
-  const isObjectVerb = verb.split('|').every((one) => VERBS.has(one))
-  return isObjectVerb && !LONG_FORM_PATTERN.test(line) ? line.slice('config ts '.length) : line
-}
-
-/** Like toObjectForm, but `add notifier` without a type is `add channel` for a user who has typed that. */
-export function toTypedForm(line: string, [, noun = '']: Words): string {
-  const form = toObjectForm(line)
-  return noun.startsWith('channel') ? form.replace(/^add notifier\b/, 'add channel') : form
 }

@@ -12,6 +12,8 @@ const TRANSLATIONS: readonly (readonly [RegExp, string])[] = [
   [/^(ip|ipv6) routes? summary/, '$1 routes count'],
   [/^int(?:erfaces?)? (?:counters|statistics)/, 'interface-stats'],
   [/^int(?:erfaces?)? transceivers?/, 'interfaces physical module'],
+  // Also a prefix of `intent`.
+  [/^inte?/, 'interfaces'],
   [/^ntp associations/, 'ntp'],
 ]
 

@@ -38,7 +38,7 @@ interface BaselineEditorDeps extends MasterWriteDeps {
 
 export type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'self' | 'peers'>
 
-/** Registers the routes of `netq config ts accept loss` and `netq config ts learn baseline`. */
+/** Registers the routes of `netq accept loss` and `netq learn baseline`. */
 export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRouteDeps): void {
   serveRoute(server, acceptLossRoute, async ({ input: { id }, body }, reply) => {
     const { accepted, acceptedCount: count } = await editBaseline(deps, { accept: id })

@@ -12,7 +12,7 @@ export const notifierNamesRoute = { path: '/v1/notifier/names', role: 'anyone' }
 export const testNotifierRoute = {
   path: '/v1/notifier/test',
   role: 'administrator',
-  auditName: 'netq config ts notifier test',
+  auditName: 'netq test channel',
   contactsOthers: true,
   schema: (z) => z.object({ integration: z.string() }),
 } satisfies AdminRoute

@@ -20,7 +20,7 @@ export const nodeSilenceSchema = z.strictObject({
   ...windowFields,
 })
 
-/** `netq config ts add notifier silence ... from ...` */
+/** `netq add notifier silence ... from ...` */
 export const ruleSilenceSchema = z.strictObject({
   rule: z.tuple([z.enum(FILTER_RULE_KEYS), patternSchema]),
   ...windowFields,

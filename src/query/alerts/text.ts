@@ -7,7 +7,7 @@ import { type Alert, foldConditions, type StoredCondition } from '../../detect/d
 import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { formatWaits, toWaitsJson } from '../../detect/definitions/alerts/waits.ts'
 import { toHeaders } from '../core/result-columns.ts'
-import { checkNames } from '../definitions/check-specs.ts'
+import { checkNames, toCheckKeyword } from '../definitions/check-specs.ts'
 import { ALERTS_SCHEMA } from './json.ts'
 
 const LABEL_CHARS = 15
@@ -116,7 +116,9 @@ function listNextCommands(alert: Alert, isLive: boolean): string[] {
   const from = Math.min(since, cause?.time ?? since) - CHANGES_LEAD_MS
   return [
     ...(conditions.some(({ scope }) => scope === 'node') ? [`netq show agents${around}`] : []),
-    ...[...new Set(checks)].slice(0, MAX_SUGGESTED_CHECKS).map((check) => `netq check ${check}${around}`),
+    ...[...new Set(checks)]
+      .slice(0, MAX_SUGGESTED_CHECKS)
+      .map((check) => `netq check ${toCheckKeyword(check)}${around}`),
     ...(checks.length > 0 ? [`netq check all explain${around}`] : []),
     `netq show changes between ${formatIsoSeconds(from)} and ${formatIsoSeconds(since + CHANGES_TRAIL_MS)}`,
     ...(isLive && state === 'firing' ? [`netq ack alert ${id} comment <text>`] : []),

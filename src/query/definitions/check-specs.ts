@@ -58,6 +58,11 @@ export const checkNames = Object.keys(checkSpecs).filter((name) => name !== 'all
 export const toWireCheckName = (word: unknown) =>
   word === 'mlag' ? 'clag' : word === 'custom' ? 'own' : word
 
+/** Returns the word that follows `netq check` for a check's stored name. */
+export function toCheckKeyword(name: string): string {
+  return name === 'own' ? 'custom' : name
+}
+
 function check(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
   // `numbered` selects the output format of NetQ 2.4 and later, as text or JSON.
@@ -65,7 +70,7 @@ function check(name: string, summary: string, options = ''): QuerySpec {
   const scope = `[explain|against <text-endtime>] [${name === 'all' ? 'exclude <checks>' : tests}] [hostnames <hostnames>]`
   return {
     name: `check-${name}`,
-    usage: `check ${name} ${options}${scope} [around <text-time>] ${form}`,
+    usage: `check ${toCheckKeyword(name)} ${options}${scope} [around <text-time>] ${form}`,
     summary,
     queryClass: 'compared',
   }

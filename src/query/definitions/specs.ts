@@ -197,7 +197,7 @@ export const builtinQueries = withNames({
     queryClass: 'past',
   },
   past: {
-    usage: 'show past [json]',
+    usage: 'show storage [json]',
     summary: "Show the time range of this server's history and its size per host",
     queryClass: 'past',
   },

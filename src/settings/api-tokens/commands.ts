@@ -5,7 +5,7 @@ import { apiTokenRoutes } from './routes.ts'
 import { TOKEN_SCOPES } from './scopes.ts'
 
 export const apiTokenCommands: AdminCommandSpecs = {
-  'config ts add api-token <name> [scope <scopes>] [expires <span>]': {
+  'add api-token <name> [scope <scopes>] [expires <span>]': {
     summary: 'Create a REST API token, valid on all servers. The token is shown only once',
     values: {
       name: NAME_HELP,
@@ -16,18 +16,15 @@ export const apiTokenCommands: AdminCommandSpecs = {
         isList: true,
       },
     },
-    examples: [
-      'netq config ts add api-token dashboard',
-      'netq config ts add api-token pipeline scope check,trace expires 90d',
-    ],
+    examples: ['netq add api-token dashboard', 'netq add api-token pipeline scope check,trace expires 90d'],
     route: apiTokenRoutes.add,
     body: ({ name, scopes, span }) => ({ name, scopes, forMs: span && parseDuration(String(span)) }),
   },
-  'config ts show api-token': {
+  'show api-token': {
     summary: 'List the REST API tokens, with their creator, scope, expiry and last use',
     route: apiTokenRoutes.show,
   },
-  'config ts del api-token <name>': {
+  'del api-token <name>': {
     summary: 'Revoke a REST API token on all servers',
     values: { name: { description: 'token name', completeFrom: 'tokens' } },
     route: apiTokenRoutes.delete,

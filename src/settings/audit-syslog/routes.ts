@@ -3,14 +3,14 @@ import type { AdminRoute } from '../../base/protocol/route.ts'
 export const setAuditSyslogRoute = {
   path: '/v1/audit-syslog/set',
   role: 'administrator',
-  auditName: 'netq config ts set audit-syslog',
+  auditName: 'netq set audit-syslog',
   contactsOthers: true,
 } satisfies AdminRoute
 
 export const deleteAuditSyslogRoute = {
   path: '/v1/audit-syslog/delete',
   role: 'administrator',
-  auditName: 'netq config ts del audit-syslog',
+  auditName: 'netq del audit-syslog',
 } satisfies AdminRoute
 
 export const showAuditSyslogRoute = { path: '/v1/audit-syslog/show', role: 'anyone' } satisfies AdminRoute

@@ -3,23 +3,23 @@ import { NAME_HELP } from '../framework/cli/value-help.ts'
 import { backupRecipientRoutes } from './routes.ts'
 
 export const backupRecipientCommands: AdminCommandSpecs = {
-  'config ts add backup-recipient <name> key <public-key>': {
+  'add backup-recipient <name> key <public-key>': {
     summary: 'Encrypt the backups of all servers to this age public key',
     values: {
       name: NAME_HELP,
       'public-key': 'an age public key (age1...), as printed by age-keygen',
     },
     examples: [
-      'netq config ts add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
+      'netq add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
     ],
     route: backupRecipientRoutes.add,
     body: (args) => ({ name: args.name, recipient: args['public-key'] }),
   },
-  'config ts show backup-recipient': {
+  'show backup-recipient': {
     summary: 'List the public keys to which backups are encrypted',
     route: backupRecipientRoutes.show,
   },
-  'config ts del backup-recipient <name>': {
+  'del backup-recipient <name>': {
     summary: 'Stop encrypting new backups to this public key',
     values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
     route: backupRecipientRoutes.delete,

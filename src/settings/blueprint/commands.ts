@@ -4,15 +4,15 @@ import { addBlueprintRoute, deleteBlueprintRoute, showBlueprintRoute } from './r
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
 
 export const blueprintCommands: AdminCommandSpecs = {
-  'config ts add blueprint <file>': {
+  'add blueprint <file>': {
     summary: 'Set the expected cabling for check topology, from a DOT or JSON file',
     values: { file: 'path of the topology file; DOT edges look like "leaf01":"swp51" -- "spine01":"swp1"' },
-    examples: ['netq config ts add blueprint topology.dot'],
+    examples: ['netq add blueprint topology.dot'],
     readsFile: true,
     route: addBlueprintRoute,
     body: ({ file }) =>
       readUpload(String(file), MAX_BLUEPRINT_UPLOAD_BYTES, 'Remove everything but the links from the file.'),
   },
-  'config ts show blueprint': { summary: 'Show the expected cabling', route: showBlueprintRoute },
-  'config ts del blueprint': { summary: 'Delete the expected cabling', route: deleteBlueprintRoute },
+  'show blueprint': { summary: 'Show the expected cabling', route: showBlueprintRoute },
+  'del blueprint': { summary: 'Delete the expected cabling', route: deleteBlueprintRoute },
 }

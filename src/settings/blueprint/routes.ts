@@ -5,7 +5,7 @@ import { MAX_BLUEPRINT_UPLOAD_BYTES } from './schema.ts'
 export const addBlueprintRoute = {
   path: '/v1/blueprint/add',
   role: 'administrator',
-  auditName: 'netq config ts add blueprint',
+  auditName: 'netq add blueprint',
   maxBodyBytes: MAX_BLUEPRINT_UPLOAD_BYTES,
   ...uploadRequest,
 } satisfies AdminRoute
@@ -13,7 +13,7 @@ export const addBlueprintRoute = {
 export const deleteBlueprintRoute = {
   path: '/v1/blueprint/delete',
   role: 'administrator',
-  auditName: 'netq config ts del blueprint',
+  auditName: 'netq del blueprint',
 } satisfies AdminRoute
 
 export const showBlueprintRoute = { path: '/v1/blueprint/show', role: 'anyone' } satisfies AdminRoute

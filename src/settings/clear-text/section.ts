@@ -15,7 +15,7 @@ export const clearTextHooks: ScalarSettingHooks = {
   fetchView: fetchClearTextView,
 }
 
-/** Builds the output of `netq config ts show clear-text`. */
+/** Builds the output of `netq show clear-text`. */
 async function fetchClearTextView(deps: MasterForwardDeps): Promise<SettingView> {
   const status = await fetchClearTextStatus(deps)
   return { json: () => status, text: () => formatClearTextStatus(status) }

@@ -16,7 +16,7 @@ import { editSection } from '../framework/server/edit-loop.ts'
 import { showCustomChecksRoute } from './routes.ts'
 import type { CustomCheck, CustomCheckCoverage } from './schema.ts'
 
-/** Registers the route of `netq config ts show checks`. */
+/** Registers the route of `netq show checks`. */
 export function registerCustomCheckRoute(
   server: FastifyInstance,
   deps: MasterForwardDeps,

@@ -8,35 +8,33 @@ import {
 
 /** The commands for enrollment tokens and approvals. Those for the mode derive from schema.ts. */
 export const enrollmentCommands: AdminCommandSpecs = {
-  'config ts add enrollment-token <name>': {
-    aliases: { 'enrolment-token': 'enrollment-token' },
+  'add enrollment-token <name>': {
     summary: 'Create an enrollment token for new hosts. The token is shown only once',
     values: { name: 'token name: 1 to 64 letters, digits, dots, dashes or underscores' },
-    examples: ['netq config ts add enrollment-token rack7'],
+    examples: ['netq add enrollment-token rack7'],
     route: addEnrollmentTokenRoute,
     body: ({ name }) => ({ name }),
   },
-  'config ts del enrollment-token <name>': {
-    aliases: { 'enrolment-token': 'enrollment-token' },
+  'del enrollment-token <name>': {
     summary: 'Delete an enrollment token. Hosts that enrolled with it stay enrolled',
     values: { name: { description: 'token name', completeFrom: 'enrolmentTokens' } },
     route: deleteEnrollmentTokenRoute,
     body: ({ name }) => ({ name }),
   },
-  'config ts accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
+  'accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
     summary: 'Approve the pending agent of a new or reinstalled node to report under this hostname',
     values: {
       host: { description: 'hostname, or a pattern such as leaf*', completeFrom: 'asking' },
       'agent-fingerprint': 'agent fingerprint; to display it, run on the node: netq config show server',
     },
-    examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
+    examples: ['netq accept agent leaf07', "netq accept agent 'leaf*' yes"],
     route: acceptAgentRoute,
     body: (args) => ({ hostname: args.host, fingerprint: args['agent-fingerprint'] }),
   },
-  'config ts revoke agent <host>': {
+  'revoke agent <host>': {
     summary: "Lock out a host's agent, even while it reports, until you accept an agent for the name",
     values: { host: { description: 'hostname', completeFrom: 'hosts' } },
-    examples: ['netq config ts revoke agent leaf07'],
+    examples: ['netq revoke agent leaf07'],
     route: revokeAgentRoute,
     body: (args) => ({ hostname: args.host }),
   },

@@ -4,14 +4,14 @@ import { namedRequest } from '../framework/routes.ts'
 export const addEnrollmentTokenRoute = {
   path: '/v1/enrolment/tokens/add',
   role: 'administrator',
-  auditName: 'netq config ts add enrollment-token',
+  auditName: 'netq add enrollment-token',
   ...namedRequest,
 } satisfies AdminRoute
 
 export const deleteEnrollmentTokenRoute = {
   path: '/v1/enrolment/tokens/delete',
   role: 'administrator',
-  auditName: 'netq config ts del enrollment-token',
+  auditName: 'netq del enrollment-token',
   ...namedRequest,
 } satisfies AdminRoute
 
@@ -19,7 +19,7 @@ export const deleteEnrollmentTokenRoute = {
 export const acceptAgentRoute = {
   path: '/v1/enrolment/accept',
   role: 'administrator',
-  auditName: 'netq config ts accept agent',
+  auditName: 'netq accept agent',
   schema: (z) => z.object({ hostname: z.string().min(1), fingerprint: z.unknown().optional() }),
   invalid: { code: 'host-missing', facts: {} },
 } satisfies AdminRoute
@@ -27,7 +27,7 @@ export const acceptAgentRoute = {
 export const revokeAgentRoute = {
   path: '/v1/enrolment/revoke',
   role: 'administrator',
-  auditName: 'netq config ts revoke agent',
+  auditName: 'netq revoke agent',
   schema: (z) => z.object({ hostname: z.string().min(1).max(253) }),
   invalid: { code: 'host-missing', facts: {} },
 } satisfies AdminRoute

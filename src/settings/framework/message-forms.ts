@@ -16,7 +16,7 @@ export const defineInvalidSetting = (subject: string, usualCause: string) =>
 const formatListHint = (plural: string, keyword: string) =>
   `Nothing was changed. To list the ${plural}: netq show ${keyword}`
 
-/** `keyword` is the word in `netq config ts show <keyword>`. */
+/** `keyword` is the word in `netq show <keyword>`. */
 export const defineUnknownName = (noun: string, plural: string, keyword: string) =>
   defineMessage(
     { name: safeTextSchema },

@@ -32,9 +32,9 @@ type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { na
 
 /** Declares how the named records of a replicated setting are stored and forwarded to the master. */
 export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecord> {
-  /** The word in `netq config ts add|show|del <noun>`. */
+  /** The word in `netq add|show|del <noun>`. */
   readonly noun: string
-  /** The command that lists the records, if it is not `netq config ts show <noun>`. */
+  /** The command that lists the records, if it is not `netq show <noun>`. */
   readonly showCommand?: string
   /** Names the Redis hash `c:<key>` and the list in JSON output. */
   readonly key: string
@@ -85,8 +85,6 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
   /** Adds records that are listed although they are not stored. */
   withBuiltins?(stored: readonly T[]): T[]
   toJson(record: T): object
-  /** Returns the key of the JSON list that has the record, if it is not `key`. */
-  selectJsonList?(record: T): string | undefined
   /** The text listing: one cell per header. */
   readonly columns: readonly { readonly header: string; cell(record: T, now: number): string }[]
   /** Printed instead of an empty listing. */

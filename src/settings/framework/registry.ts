@@ -11,7 +11,7 @@ import type {
 /** Everything that is stored as named records, including what has routes of its own. */
 export const STORED_SETTINGS: readonly SettingStorage[] = [...storedSettings, changeSetting]
 
-/** The settings that `netq config ts show|del <noun>` lists and deletes. */
+/** The settings that `netq show|del <noun>` lists and deletes. */
 export const LISTED_SETTINGS: readonly NamedSettingView[] = STORED_SETTINGS.filter(
   (setting): setting is NamedSettingView => 'columns' in setting,
 )

@@ -79,7 +79,7 @@ export const uploadRequest = {
   invalid: { code: 'file-missing', facts: {} },
 } satisfies Partial<Route>
 
-/** The routes of `netq config ts add|del|show <noun>`, for a setting that has named records. */
+/** The routes of `netq add|del|show <noun>`, for a setting that has named records. */
 export interface RecordRoutes {
   /** The setting's `parseRequest` checks the other fields, each with an error of its own. */
   readonly add: AdminRoute & typeof namedRequest
@@ -94,8 +94,8 @@ export function defineRecordRoutes(
   role: RouteRole = 'administrator',
 ): RecordRoutes {
   return {
-    add: { path: `/v1/${key}/add`, role, auditName: `netq config ts add ${noun}`, ...namedRequest },
-    delete: { path: `/v1/${key}/delete`, role, auditName: `netq config ts del ${noun}`, ...namedRequest },
+    add: { path: `/v1/${key}/add`, role, auditName: `netq add ${noun}`, ...namedRequest },
+    delete: { path: `/v1/${key}/delete`, role, auditName: `netq del ${noun}`, ...namedRequest },
     show: { path: `/v1/${key}/show`, role: 'anyone' },
   }
 }

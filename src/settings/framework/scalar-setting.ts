@@ -25,7 +25,7 @@ interface WireNames<V extends string> {
 }
 
 interface ScalarSettingDeclaration<V extends string, Name extends string> {
-  /** The keyword in `netq config ts set|show <name>`. */
+  /** The keyword in `netq set|show <name>`. */
   readonly name: Name
   readonly values: readonly V[]
   /** The value until one is stored, and so after an upgrade. */
@@ -34,9 +34,15 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly initial?: NoInfer<V>
   /** Replaces a stored value that only a later release knows. If absent, the default does. */
   readonly fallback?: NoInfer<V>
-  /** The help of `set` and `show`, or of one command `netq config ts <verb> <noun>` per value. */
+  /** The help of `set` and `show`, or of one command `netq <verb> <noun>` per value. */
   readonly commands:
-    | { readonly set: string; readonly show: string; readonly example: NoInfer<V> }
+    | {
+        readonly set: string
+        readonly show: string
+        readonly example: NoInfer<V>
+        /** Replaces `show <name>`, if that is a query. */
+        readonly showUsage?: string
+      }
     | { readonly noun: string; readonly byValue: Record<NoInfer<V>, { verb: string; summary: string }> }
   /** Its label and help in the console, which has the settings whose `restore` is `adopt`. */
   readonly form?: FieldForm
@@ -50,7 +56,7 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly invalidCode?: ErrorValue['code']
   describeChange?(value: NoInfer<V>): CommandResult[]
   formatValue?(value: NoInfer<V>): string
-  /** An earlier spelling of the name. It stays a valid keyword, and the wire names derive from it. */
+  /** An earlier spelling of the name. The wire names derive from it. */
   readonly formerName?: string
   readonly wire?: Partial<WireNames<NoInfer<V>>>
 }
@@ -116,7 +122,7 @@ function nameSetCommand<V extends string>(
   { name, commands, values }: ScalarSettingDeclaration<V, string>,
   value?: V,
 ): string {
-  if ('set' in commands) return `netq config ts set ${name}`
+  if ('set' in commands) return `netq set ${name}`
   const verbs = (value === undefined ? values : [value]).map((item) => commands.byValue[item]!.verb)
-  return `netq config ts ${verbs.join('|')} ${commands.noun}`
+  return `netq ${verbs.join('|')} ${commands.noun}`
 }

@@ -4,15 +4,15 @@ import { addIntentRoute, deleteIntentRoute, showIntentRoute } from './routes.ts'
 import { MAX_INTENT_UPLOAD_BYTES } from './schema.ts'
 
 export const intentCommands: AdminCommandSpecs = {
-  'config ts add intent <file>': {
+  'add intent <file>': {
     summary: 'Declare what must reach what, what never may, and which addresses are anycast',
     values: { file: 'path of a YAML file with named rules; it replaces all earlier rules' },
-    examples: ['netq config ts add intent intent.yml'],
+    examples: ['netq add intent intent.yml'],
     readsFile: true,
     route: addIntentRoute,
     body: ({ file }) =>
       readUpload(String(file), MAX_INTENT_UPLOAD_BYTES, 'Replace long lists with labels or prefixes.'),
   },
-  'config ts show intent': { summary: 'Show the declared intent, as a file', route: showIntentRoute },
-  'config ts del intent': { summary: 'Delete the declared intent', route: deleteIntentRoute },
+  'show intent': { summary: 'Show the declared intent, as a file', route: showIntentRoute },
+  'del intent': { summary: 'Delete the declared intent', route: deleteIntentRoute },
 }

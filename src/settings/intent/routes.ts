@@ -5,7 +5,7 @@ import { MAX_INTENT_UPLOAD_BYTES } from './schema.ts'
 export const addIntentRoute = {
   path: '/v1/intent/add',
   role: 'administrator',
-  auditName: 'netq config ts add intent',
+  auditName: 'netq add intent',
   maxBodyBytes: MAX_INTENT_UPLOAD_BYTES,
   ...uploadRequest,
 } satisfies AdminRoute
@@ -13,7 +13,7 @@ export const addIntentRoute = {
 export const deleteIntentRoute = {
   path: '/v1/intent/delete',
   role: 'administrator',
-  auditName: 'netq config ts del intent',
+  auditName: 'netq del intent',
 } satisfies AdminRoute
 
 export const showIntentRoute = { path: '/v1/intent/show', role: 'anyone' } satisfies AdminRoute

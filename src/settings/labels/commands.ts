@@ -9,24 +9,21 @@ const splitList = (words: unknown) => String(words).split(/[ ,]/)
 
 /** The commands that change labels. `show labels` is a query. */
 export const labelCommands: AdminCommandSpecs = {
-  'config ts add label <hostnames> <label>...': {
+  'add label <hostnames> <label>...': {
     summary: 'Set labels on nodes, also before their agents report. They override all other labels',
     values: { label: 'key=value: role=leaf' },
-    examples: [
-      'netq config ts add label leaf01,leaf02 role=leaf rack=r1',
-      'netq config ts add label role=spine site=ams',
-    ],
+    examples: ['netq add label leaf01,leaf02 role=leaf rack=r1', 'netq add label role=spine site=ams'],
     route: addLabelsRoute,
     body: ({ hostnames, label }) => ({ hostnames, labels: requireDistinctKeys(splitList(label)) }),
   },
-  'config ts del label <hostnames> <label-key>...': {
+  'del label <hostnames> <label-key>...': {
     summary: 'Delete labels that were set with add label',
     values: { 'label-key': 'key of the label: rack' },
-    examples: ['netq config ts del label leaf01 rack'],
+    examples: ['netq del label leaf01 rack'],
     route: deleteLabelsRoute,
     body: (args) => ({ hostnames: args.hostnames, keys: splitList(String(args['label-key']).toLowerCase()) }),
   },
-  'config ts import labels <file> [map <mapping>...]': {
+  'import labels <file> [map <mapping>...]': {
     summary:
       'Import role, site and rack from the output of ansible-inventory --list, in place of the last import',
     values: {
@@ -35,8 +32,8 @@ export const labelCommands: AdminCommandSpecs = {
         "a key and its variables or groups: site=datacenter, role=group:leaf,group:spine, 'pod=group:pod_*'",
     },
     examples: [
-      'netq config ts import labels inventory.json',
-      'netq config ts import labels inventory.json map pod=custom_fields.pod',
+      'netq import labels inventory.json',
+      'netq import labels inventory.json map pod=custom_fields.pod',
     ],
     readsFile: true,
     route: importLabelsRoute,
@@ -53,7 +50,7 @@ export const labelCommands: AdminCommandSpecs = {
       }
     },
   },
-  'config ts del imported-labels': {
+  'del imported-labels': {
     summary: 'Delete all labels that were imported from an inventory',
     route: deleteImportedLabelsRoute,
   },

@@ -43,7 +43,7 @@ export const describeLabeledName = (z: Zod) =>
 export const addLabelsRoute = {
   path: '/v1/labels/add',
   role: 'administrator',
-  auditName: 'netq config ts add label',
+  auditName: 'netq add label',
   maxBodyBytes: MAX_BODY_BYTES,
   // Lists of text, unlike mappings, appear in the audit log as they were typed.
   schema: (z) =>
@@ -60,7 +60,7 @@ export const addLabelsRoute = {
 export const deleteLabelsRoute = {
   path: '/v1/labels/delete',
   role: 'administrator',
-  auditName: 'netq config ts del label',
+  auditName: 'netq del label',
   maxBodyBytes: MAX_BODY_BYTES,
   schema: (z) =>
     z.object({ hostnames: describeHostnames(z), keys: z.array(describeKey(z)).min(1).max(MAX_LABELS) }),
@@ -70,7 +70,7 @@ export const deleteLabelsRoute = {
 export const importLabelsRoute = {
   path: '/v1/labels/import',
   role: 'administrator',
-  auditName: 'netq config ts import labels',
+  auditName: 'netq import labels',
   maxBodyBytes: MAX_BODY_BYTES,
   schema: (z) =>
     z.object({
@@ -86,6 +86,6 @@ export const importLabelsRoute = {
 export const deleteImportedLabelsRoute = {
   path: '/v1/labels/delete-imported',
   role: 'administrator',
-  auditName: 'netq config ts del imported-labels',
+  auditName: 'netq del imported-labels',
   maxBodyBytes: MAX_BODY_BYTES,
 } satisfies AdminRoute

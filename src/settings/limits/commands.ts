@@ -8,11 +8,10 @@ const LIMIT_RANGE = `1-${MAX_LIMIT_VALUE}`
 const TABLE_CHOICES = queryableTableTitles.join('|')
 
 export const limitCommands: AdminCommandSpecs = {
-  [`config ts set limit (${LIMIT_CHOICES}) (<${LIMIT_RANGE}>|default) [${TABLE_CHOICES}]`]: {
-    aliases: { 'past-days': 'history-days', 'past-gigabytes': 'history-gigabytes' },
+  [`set limit (${LIMIT_CHOICES}) (<${LIMIT_RANGE}>|default) [${TABLE_CHOICES}]`]: {
     summary: 'Set a per-host or cluster-wide limit. Agents spool the updates that exceed it',
     values: { [LIMIT_RANGE]: LIMITS_HELP_TEXT },
-    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit history-days 7 route'],
+    examples: ['netq set limit rows 2000000', 'netq set limit history-days 7 route'],
     route: setLimitRoute,
     body: (args) => ({
       name: limitNames.find((name) => args[toLimitCliName(name)]),
@@ -20,9 +19,9 @@ export const limitCommands: AdminCommandSpecs = {
       table: queryableTableTitles.find((name) => args[name]),
     }),
   },
-  [`config ts add retention (all|${TABLE_CHOICES}) <retention>`]: {
+  [`add retention (all|${TABLE_CHOICES}) <retention>`]: {
     summary: 'Set history retention by age or size (the history-days and history-gigabytes limits)',
-    examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
+    examples: ['netq add retention all 90d', 'netq add retention route 20GB'],
     route: setLimitRoute,
     body: (args) => ({
       name: String(args.retention).endsWith('d') ? 'past-days' : 'past-gigabytes',
@@ -30,5 +29,5 @@ export const limitCommands: AdminCommandSpecs = {
       table: queryableTableTitles.find((name) => args[name]),
     }),
   },
-  'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', route: showLimitsRoute },
+  'show limits': { summary: 'Show the per-host and cluster-wide limits', route: showLimitsRoute },
 }

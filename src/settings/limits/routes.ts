@@ -3,7 +3,7 @@ import type { AdminRoute } from '../../base/protocol/route.ts'
 export const setLimitRoute = {
   path: '/v1/limits/set',
   role: 'administrator',
-  auditName: 'netq config ts set limit',
+  auditName: 'netq set limit',
 } satisfies AdminRoute
 
 export const showLimitsRoute = { path: '/v1/limits/show', role: 'anyone' } satisfies AdminRoute

@@ -1,7 +1,7 @@
 // The browser loads this file, so it must not import the tables.
 
 /**
- * The per-host and cluster-wide limits of `netq config ts set limit <name> <amount>`. The defaults are
+ * The per-host and cluster-wide limits of `netq set limit <name> <amount>`. The defaults are
  * generous, since they only guard against broken or malicious agents. `of` and `unit` appear in JSON output.
  */
 export const LIMIT_DEFINITIONS = {

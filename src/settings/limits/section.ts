@@ -83,7 +83,7 @@ function writeLimits({ before, after, listChanged }: PlanContext): FunctionCall[
   return [['netq_token', 'audit-state', 'replace', 'min-days', String(days), ''], ...calls]
 }
 
-/** Validates the request of `netq config ts set limit`. Throws ApiError if it is invalid. */
+/** Validates the request of `netq set limit`. Throws ApiError if it is invalid. */
 export function parseLimitEdit(request: { name?: unknown; amount?: unknown; table?: unknown }): LimitEdit {
   const name = limitNames.find((known) => known === request.name)
   if (name === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))

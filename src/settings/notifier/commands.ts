@@ -15,7 +15,6 @@ import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { applyConfigurationRoute } from '../framework/routes.ts'
 import { editNotifierRoute } from './routes.ts'
 
-const ADD = 'config ts add notifier'
 const SEVERITY = '[severity <severity>]'
 const CA = '[ca <file>]'
 const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
@@ -84,13 +83,13 @@ function formatSyslogUrl({ ip, tcp, '1-65535': port = '514' }: QueryArguments): 
 }
 
 export const notifierCommands: AdminCommandSpecs = {
-  [`${ADD} slack <name> webhook <url> ${SEVERITY} [tag <tag>] [corrections] ${CA}`]: {
+  [`add channel slack <name> webhook <url> ${SEVERITY} [tag <tag>] [corrections] ${CA}`]: {
     summary: 'Send notifications to a Slack channel through its incoming webhook',
     values: { ...INTEGRATION_HELP, tag: 'text appended to every message: @netops' },
-    examples: [`netq ${ADD} slack ops webhook https://hooks.slack.com/services/... severity ERROR`],
+    examples: [`netq add channel slack ops webhook https://hooks.slack.com/services/... severity ERROR`],
     ...addIntegration('slack', ({ url, tag }) => ({ webhook: url, tag })),
   },
-  [`${ADD} pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]:
+  [`add channel pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]:
     {
       summary: 'Send notifications to PagerDuty (Events API v2)',
       values: {
@@ -103,18 +102,20 @@ export const notifierCommands: AdminCommandSpecs = {
         api_integration_key: args['integration-key'],
       })),
     },
-  [`${ADD} pagerduty <name> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]: {
+  [`add channel pagerduty <name> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]: {
     summary: 'Send notifications to PagerDuty, without the access key that NetQ asks for',
     values: { ...INTEGRATION_HELP, 'integration-key': 'integration key of the PagerDuty service' },
     ...addIntegration('pagerduty', (args) => ({ api_integration_key: args['integration-key'] })),
   },
-  [`${ADD} webhook <name> url <url> secret <secret> ${SEVERITY} [corrections] ${CA}`]: {
+  [`add channel webhook <name> url <url> secret <secret> ${SEVERITY} [corrections] ${CA}`]: {
     summary: 'Send notifications to a webhook as signed HTTP requests',
     values: { ...INTEGRATION_HELP, secret: 'signing secret, 16 to 1000 characters' },
-    examples: [`netq ${ADD} webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"`],
+    examples: [
+      `netq add channel webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"`,
+    ],
     ...addIntegration('webhook', ({ url, secret }) => ({ url, secret })),
   },
-  [`${ADD} email <name> server <mail-server> from <sender> to <receiver>... [security (starttls|tls|none)] [user <user> password <password>] ${SEVERITY} ${CA}`]:
+  [`add channel email <name> server <mail-server> from <sender> to <receiver>... [security (starttls|tls|none)] [user <user> password <password>] ${SEVERITY} ${CA}`]:
     {
       summary: 'Send notifications by email (default security: starttls)',
       values: {
@@ -126,7 +127,7 @@ export const notifierCommands: AdminCommandSpecs = {
         password: 'SMTP password, in quotes; never displayed',
       },
       examples: [
-        `netq ${ADD} email noc server mail.example.net:465 from netq@example.net to noc@example.net security tls`,
+        `netq add channel email noc server mail.example.net:465 from netq@example.net to noc@example.net security tls`,
       ],
       ...addIntegration('email', (args) => ({
         ...parseMailServer(String(args['mail-server'])),
@@ -137,7 +138,7 @@ export const notifierCommands: AdminCommandSpecs = {
         password: args.password,
       })),
     },
-  [`${ADD} alertmanager <name> url <url>... [(user <user> password <password>|token <token>)] ${SEVERITY} ${CA}`]:
+  [`add channel alertmanager <name> url <url>... [(user <user> password <password>|token <token>)] ${SEVERITY} ${CA}`]:
     {
       summary: 'Send alerts and events to Prometheus Alertmanager',
       values: {
@@ -147,7 +148,7 @@ export const notifierCommands: AdminCommandSpecs = {
         password: 'password for basic authentication, in quotes; never displayed',
         token: 'bearer token; never displayed',
       },
-      examples: [`netq ${ADD} alertmanager am url http://10.0.0.8:9093 http://10.0.0.9:9093`],
+      examples: [`netq add channel alertmanager am url http://10.0.0.8:9093 http://10.0.0.9:9093`],
       ...addIntegration('alertmanager', ({ url, user, password, token }) => ({
         urls: String(url).split(' '),
         user,
@@ -155,81 +156,81 @@ export const notifierCommands: AdminCommandSpecs = {
         token,
       })),
     },
-  [`${ADD} syslog <ip> [port <1-65535>] [protocol (udp|tcp)]`]: {
+  [`add notifier syslog <ip> [port <1-65535>] [protocol (udp|tcp)]`]: {
     summary: 'Forward all notifier output to a remote syslog server (default: UDP, port 514)',
-    examples: [`netq ${ADD} syslog 10.0.0.9 port 601 protocol tcp`],
+    examples: [`netq add notifier syslog 10.0.0.9 port 601 protocol tcp`],
     ...edit((args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) })),
   },
-  [`${ADD} filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <integration>]`]: {
+  [`add filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <channel>]`]: {
     summary: 'Route events to channels by regular expression. The first matching filter applies',
     values: {
       ...RULE_HELP,
       name: 'up to 64 characters; reuse a name to add a rule or output, or to move the filter',
       anchor: { description: 'existing filter (default: before the default filter)', completeFrom: 'filter' },
-      integration: { description: 'comma-separated channels, ALL or None', completeFrom: 'integrations' },
+      channel: { description: 'comma-separated channels, ALL or None', completeFrom: 'integrations' },
     },
-    examples: [`netq ${ADD} filter lab rule hostname 'lab-.*' output None`],
-    ...edit(({ name, before, after, anchor, key, value, integration }) => ({
+    examples: [`netq add filter lab rule hostname 'lab-.*' output None`],
+    ...edit(({ name, before, after, anchor, key, value, channel }) => ({
       do: 'add-filter',
       name: String(name),
       ...(before && { before: String(anchor) }),
       ...(after && { after: String(anchor) }),
       ...(key && { rule: [String(key), String(value)] as const }),
-      ...(integration && { output: String(integration) }),
+      ...(channel && { output: String(channel) }),
     })),
   },
-  [`${ADD} silence <key> <value> (for <span>|until <end>)`]: {
+  [`add notifier silence <key> <value> (for <span>|until <end>)`]: {
     summary: 'Silence matching events for up to one year, for example during maintenance',
     values: { ...RULE_HELP, end: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },
-    examples: [`netq ${ADD} silence hostname leaf01 for 2h`],
+    examples: [`netq add notifier silence hostname leaf01 for 2h`],
     ...edit(({ key, value, span, end }) => ({
       do: 'add-silence',
       rule: [String(key), String(value)],
       ...(span ? { forMs: parseDuration(String(span))! } : { until: parseEndTime(String(end), Date.now())! }),
     })),
   },
-  [`${ADD} loglevel (${LOG_LEVELS.join('|')})`]: {
+  [`add notifier loglevel (${LOG_LEVELS.join('|')})`]: {
     summary: 'Set the log level of the notifier',
     ...edit((args) => ({ do: 'set-loglevel', level: findChoice(args, LOG_LEVELS)! })),
   },
-  'config ts del notifier loglevel': {
+  'del notifier loglevel': {
     summary: 'Reset the log level of the notifier to info',
     ...edit(() => ({ do: 'del-loglevel' })),
   },
-  [`${ADD} console-url <url>`]: {
+  [`add notifier console-url <url>`]: {
     summary: 'Set the console address that notifications link to (default: that of the master)',
     values: { url: 'https:// URL without a path' },
-    examples: [`netq ${ADD} console-url https://netq.example.net:9443`],
+    examples: [`netq add notifier console-url https://netq.example.net:9443`],
     ...edit((args) => ({ do: 'set-console-url', url: String(args.url) })),
   },
-  'config ts del notifier console-url': {
+  'del notifier console-url': {
     summary: 'Link notifications to the console of the master',
     ...edit(() => ({ do: 'del-console-url' })),
   },
-  'config ts del notifier syslog': {
+  'del notifier syslog': {
     summary: 'Stop forwarding to the remote syslog server',
     ...edit(() => ({ do: 'del-syslog' })),
   },
-  [`config ts del notifier (${DELETABLE_KINDS.join('|')}) <name>`]: {
+  [`del notifier (${DELETABLE_KINDS.join('|')}) <name>`]: {
     summary: 'Delete a channel, a filter or a silence',
     values: { name: { description: EXISTING_NAME_HELP, completeFrom: 'chosen' } },
     ...edit((args) => ({ do: 'del', what: findChoice(args, DELETABLE_KINDS)!, name: String(args.name) })),
   },
-  'del channel <integration>': {
+  'del channel <channel>': {
     summary: 'Delete a notification channel of any type',
-    values: { integration: { description: 'name of the channel', completeFrom: 'integrations' } },
+    values: { channel: { description: 'name of the channel', completeFrom: 'integrations' } },
     route: applyConfigurationRoute,
-    body: ({ integration }) => ({ do: 'delete', what: 'channels', name: integration }),
+    body: ({ channel }) => ({ do: 'delete', what: 'channels', name: channel }),
   },
-  'config ts show notifier': {
+  'show channels': {
     summary: 'Show the channels and their delivery status, the filters and the silences',
     route: showNotifierRoute,
   },
-  'config ts notifier test <integration>': {
+  'test channel <channel>': {
     summary: 'Send a test notification to a channel',
-    values: { integration: { description: EXISTING_NAME_HELP, completeFrom: 'integrations' } },
+    values: { channel: { description: EXISTING_NAME_HELP, completeFrom: 'integrations' } },
     route: testNotifierRoute,
-    body: ({ integration }) => ({ integration }),
+    body: ({ channel }) => ({ integration: channel }),
   },
   [`config ts notifier explain [hostname <host>] [type <type>] ${SEVERITY} [message <message>]`]: {
     summary: 'Show which filter would match an event, and why',

@@ -4,6 +4,6 @@ import type { AdminAction } from '../../console/definitions/console-api.ts'
 export const TEST_CHANNEL_ACTION: AdminAction = {
   title: 'Test a channel',
   description: 'Sends one test notification to the channel.',
-  fields: { integration: { label: 'Channel', completeAfter: ['config', 'ts', 'notifier', 'test'] } },
-  toWords: ({ integration = '' }) => ['config', 'ts', 'notifier', 'test', integration],
+  fields: { integration: { label: 'Channel', completeAfter: ['test', 'channel'] } },
+  toWords: ({ integration = '' }) => ['test', 'channel', integration],
 }

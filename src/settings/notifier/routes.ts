@@ -4,6 +4,6 @@ import type { AdminRoute } from '../../base/protocol/route.ts'
 export const editNotifierRoute = {
   path: '/v1/notifier/edit',
   role: 'administrator',
-  auditName: 'netq config ts add|del notifier',
-  selectAuditName: (body) => `netq config ts ${String(body.do).startsWith('del') ? 'del' : 'add'} notifier`,
+  auditName: 'netq add|del notifier',
+  selectAuditName: (body) => `netq ${String(body.do).startsWith('del') ? 'del' : 'add'} notifier`,
 } satisfies AdminRoute

@@ -8,6 +8,7 @@ export const probesSetting = defineScalarSetting({
   commands: {
     set: 'Let agents ping their gateways and each other, or stop them. Probes are off by default',
     show: 'Show whether probes are on',
+    showUsage: 'config ts show probes',
     example: 'on',
   },
   form: {

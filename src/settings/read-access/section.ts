@@ -18,7 +18,7 @@ export const readAccessHooks: ScalarSettingHooks = {
   fetchView: fetchReadAccessView,
 }
 
-/** Builds the output of `netq config ts show read-access`. */
+/** Builds the output of `netq show read-access`. */
 async function fetchReadAccessView(deps: LocalStoreDeps): Promise<SettingView> {
   const status = await fetchReadAccessStatus(deps)
   return { json: () => status, text: () => formatReadAccessStatus(status) }

@@ -30,32 +30,32 @@ const withToken = {
 
 /** Commands for the other clusters that `--site` can query. */
 export const siteCommands: AdminCommandSpecs = {
-  'config ts add site <name> server <site-servers> [fingerprint <fingerprints>]': {
+  'add site <name> server <site-servers> [fingerprint <fingerprints>]': {
     summary: 'Add another cluster for queries with --site. Its API token is read from standard input',
     values: { name: NAME_HELP, ...ACCESS_HELP },
-    examples: ['netq config ts add site paris server 10.2.0.5,10.2.0.6,10.2.0.7'],
+    examples: ['netq add site paris server 10.2.0.5,10.2.0.6,10.2.0.7'],
     route: siteRoutes.add,
     ...withToken,
   },
-  'config ts add site <name> local': {
+  'add site <name> local': {
     summary: 'Name this cluster in the results of queries with --site (default: local)',
     values: { name: NAME_HELP },
-    examples: ['netq config ts add site london local'],
+    examples: ['netq add site london local'],
     route: siteRoutes.add,
     body: ({ name }) => ({ name, local: true }),
   },
-  'config ts set site <name> [server <site-servers>] [fingerprint <fingerprints>]': {
+  'set site <name> [server <site-servers>] [fingerprint <fingerprints>]': {
     summary: "Replace a site's API token, which is read from standard input, and optionally its servers",
     values: { name: KNOWN_NAME_HELP, ...ACCESS_HELP },
-    examples: ['netq config ts set site paris server 10.2.0.5,10.2.0.6,10.2.0.8'],
+    examples: ['netq set site paris server 10.2.0.5,10.2.0.6,10.2.0.8'],
     route: siteRoutes.set,
     ...withToken,
   },
-  'config ts show site': {
+  'show site': {
     summary: 'List the sites, with their servers and pinned fingerprints',
     route: siteRoutes.show,
   },
-  'config ts del site <name>': {
+  'del site <name>': {
     summary: 'Delete a site and its stored token. The cluster itself is not affected',
     values: { name: KNOWN_NAME_HELP },
     route: siteRoutes.delete,

@@ -21,7 +21,7 @@ export const siteRoutes = {
   set: {
     path: '/v1/sites/set',
     role: 'administrator',
-    auditName: 'netq config ts set site',
+    auditName: 'netq set site',
     contactsOthers: true,
     ...siteRequest,
   },

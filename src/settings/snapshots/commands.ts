@@ -5,11 +5,10 @@ import { snapshotRoutes } from './routes.ts'
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
 
 export const snapshotCommands: AdminCommandSpecs = {
-  'config ts add snapshot <name> [<time>]': {
-    aliases: { moment: 'snapshot' },
+  'add snapshot <name> [<time>]': {
     summary: 'Save a named snapshot of the current or an earlier time, for use in any time argument',
     values: { name: SNAPSHOT_HELP },
-    examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
+    examples: ['netq add snapshot before-upgrade', 'netq add snapshot outage 2h'],
     route: snapshotRoutes.add,
     body: ({ name, time }) => ({ name, time: time && parseTime(String(time), Date.now()) }),
   },
@@ -21,13 +20,11 @@ export const snapshotCommands: AdminCommandSpecs = {
     route: snapshotRoutes.add,
     body: ({ name }) => ({ name }),
   },
-  'config ts show snapshot': {
-    aliases: { moment: 'snapshot' },
+  'show snapshot': {
     summary: 'List the snapshots, oldest first',
     route: snapshotRoutes.show,
   },
-  'config ts del snapshot <name>': {
-    aliases: { moment: 'snapshot' },
+  'del snapshot <name>': {
     summary: 'Delete a snapshot. History is not affected',
     values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
     route: snapshotRoutes.delete,

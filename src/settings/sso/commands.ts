@@ -20,7 +20,7 @@ const splitList = (list: unknown): string[] | undefined =>
 
 /** Commands that configure single sign-on for the console. */
 export const ssoCommands: AdminCommandSpecs = {
-  [`config ts set sso <issuer> client-id <client-id> ${GROUPS} ${CLAIMS} ${OPTIONS}`]: {
+  [`set sso <issuer> client-id <client-id> ${GROUPS} ${CLAIMS} ${OPTIONS}`]: {
     summary:
       'Let users log in to the console through an OpenID Connect provider. The client secret is asked for, or read from standard input; `auth none` is for a public client',
     values: {
@@ -37,7 +37,7 @@ export const ssoCommands: AdminCommandSpecs = {
       file: "PEM file with the CA certificates that verify the provider (default: the system's)",
     },
     examples: [
-      'netq config ts set sso https://login.example.net/realms/main client-id netq administrators net-admins operators noc url https://netq.example.net:9443',
+      'netq set sso https://login.example.net/realms/main client-id netq administrators net-admins operators noc url https://netq.example.net:9443',
     ],
     readsFile: true,
     timeoutMs: SET_TIMEOUT_MS,
@@ -64,9 +64,9 @@ export const ssoCommands: AdminCommandSpecs = {
       ca: args.file && readCaFile(String(args.file)),
     }),
   },
-  'config ts show sso': {
+  'show sso': {
     summary: 'Show the single sign-on setting, and the redirect URIs to register at the provider',
     route: showSsoRoute,
   },
-  'config ts del sso': { summary: 'Turn single sign-on off, and end its sessions', route: deleteSsoRoute },
+  'del sso': { summary: 'Turn single sign-on off, and end its sessions', route: deleteSsoRoute },
 }

@@ -3,14 +3,14 @@ import type { AdminRoute } from '../../base/protocol/route.ts'
 export const setSsoRoute = {
   path: '/v1/sso/set',
   role: 'administrator',
-  auditName: 'netq config ts set sso',
+  auditName: 'netq set sso',
   contactsOthers: true,
 } satisfies AdminRoute
 
 export const deleteSsoRoute = {
   path: '/v1/sso/delete',
   role: 'administrator',
-  auditName: 'netq config ts del sso',
+  auditName: 'netq del sso',
 } satisfies AdminRoute
 
 export const showSsoRoute = { path: '/v1/sso/show', role: 'anyone' } satisfies AdminRoute

@@ -50,7 +50,7 @@ export const storeAccessHooks: ScalarSettingHooks = {
   fetchView: fetchStoreAccessView,
 }
 
-/** Builds the output of `netq config ts show store-access`. */
+/** Builds the output of `netq show store-access`. */
 async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
   const store = await openLocalStore(deps)
   const [mode, hosts] = await Promise.all([readStoreAccess(store), listHostsWithoutLogin(store)])

@@ -5,7 +5,7 @@ import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
 import { suppressionRoutes } from './routes.ts'
 
 export const suppressionCommands: AdminCommandSpecs = {
-  'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
+  'add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
     {
       summary: 'Suppress known check failures for a set duration or until they change',
       values: {
@@ -14,8 +14,8 @@ export const suppressionCommands: AdminCommandSpecs = {
         text: "glob or /regex/ for a failure's interface, peer or reason, or column=pattern: swp51, 'peerName=swp5*'",
       },
       examples: [
-        'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
-        "netq config ts add suppression spare-links check interfaces about 'swp3*'",
+        'netq add suppression maintenance check bgp hostname leaf01 for 2h',
+        "netq add suppression spare-links check interfaces about 'swp3*'",
       ],
       route: suppressionRoutes.add,
       body({ name, check, tests, hostname, text, span }) {
@@ -23,11 +23,11 @@ export const suppressionCommands: AdminCommandSpecs = {
         return { name, check: toWireCheckName(check), tests, hostname, about: text, forMs }
       },
     },
-  'config ts show suppression': {
+  'show suppression': {
     summary: 'List the suppressions, with their expiry and creator',
     route: suppressionRoutes.show,
   },
-  'config ts del suppression <name>': {
+  'del suppression <name>': {
     summary: 'Delete a suppression, so that its failures are reported again',
     values: { name: { description: 'suppression name', completeFrom: 'suppressions' } },
     route: suppressionRoutes.delete,

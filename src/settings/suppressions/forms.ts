@@ -29,7 +29,7 @@ export function buildSuppressAction(check: string, hosts: readonly string[]): Ad
       },
     },
     toWords: ({ host = '', about, span, name }) => [
-      ...['config', 'ts', 'add', 'suppression', name || toDefaultName(check, host), 'check', check],
+      ...['add', 'suppression', name || toDefaultName(check, host), 'check', check],
       ...[
         ...optionalWords('hostname', host),
         ...optionalWords('about', about),
@@ -43,6 +43,6 @@ export function buildUnsuppressAction(names: readonly string[]): AdminAction {
   return {
     title: 'Remove a suppression',
     fields: { name: { label: 'Suppression', value: names[0]!, suggestions: names } },
-    toWords: ({ name = '' }) => ['config', 'ts', 'del', 'suppression', name],
+    toWords: ({ name = '' }) => ['del', 'suppression', name],
   }
 }

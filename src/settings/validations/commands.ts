@@ -7,13 +7,13 @@ import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-tr
 
 /** The commands that schedule checks and traces. */
 export const validationCommands: AdminCommandSpecs = {
-  'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]':
+  'add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]':
     {
       summary: 'Run a check on a schedule and send a notification when it fails',
       values: { name: NAME_HELP, check: CHECK_HELP },
       examples: [
-        'netq config ts add validation peering type bgp every 5m',
-        'netq config ts add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
+        'netq add validation peering type bgp every 5m',
+        'netq add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
       ],
       route: validationRoutes.add,
       body({ name, check, span, include, exclude, tests, hostnames }) {
@@ -25,7 +25,7 @@ export const validationCommands: AdminCommandSpecs = {
     summary: 'List the scheduled validations, with their interval and creator',
     route: validationRoutes.show,
   },
-  'config ts del validation <name>': {
+  'del validation <name>': {
     summary: 'Delete a scheduled validation',
     values: { name: { description: 'validation name', completeFrom: 'validations' } },
     route: validationRoutes.delete,

@@ -65,9 +65,6 @@ const upkeep: ScheduledValidation = {
 export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
   by === BUILTIN.by && name !== upkeep.name
 
-/** Scripts compare the list `validations` across an upgrade, so built-ins that 0.2.0 lacks have their own. */
-const ADDED_BUILTINS: readonly string[] = ['isis', 'rip', 'vrrp', 'tunnels']
-
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
 export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
   // These two read all routes, so operators choose whether and how often they run.
@@ -125,6 +122,7 @@ const formatArguments = ({ check, args }: ScheduledValidation) =>
 
 export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   noun: 'validation',
+  showCommand: 'netq config ts show validation',
   key: 'validations',
   restore: 'adopt',
   peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },
@@ -169,8 +167,6 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     const asked = formatArguments(validation)
     return { name, check, every: every / 1000, asked, by, created: created === 0 ? null : created / 1000 }
   },
-  selectJsonList: ({ by, name }) =>
-    by === BUILTIN.by && ADDED_BUILTINS.includes(name) ? 'addedValidations' : undefined,
   columns: [
     { header: 'Name', cell: ({ name }) => name },
     { header: 'Type', cell: ({ check }) => check },

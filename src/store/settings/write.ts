@@ -19,9 +19,9 @@ import { writeLoginEdit } from './logins.ts'
 type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingEditOutcome>
 
 interface SettingWriter<K extends SettingKind> {
-  /** Returns the word of the `netq config ts show` command that displays the edit's effect. */
+  /** Returns the word of the `netq show` command that displays the edit's effect. */
   noun(edit: SettingEdit<K>): string
-  /** The words before the noun, if they are not `netq config ts show`. */
+  /** The words before the noun, if they are not `netq show`. */
   readonly showPrefix?: string
   write(call: FunctionCaller, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
 }
@@ -88,14 +88,12 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
   logins: { noun: () => 'store-access', write: writeLoginEdit },
   labels: {
     noun: () => 'labels',
-    showPrefix: 'netq show',
     write: async (call, edit) => ({
       outcome: await call('netq_labels', edit.previous, edit.revision, edit.text),
     }),
   },
   devices: {
     noun: (edit) => (edit.do === 'put-device' || edit.do === 'del-device' ? 'devices' : 'credentials'),
-    showPrefix: 'netq show',
     async write(call, edit) {
       const [outcome, ...others] = (await call(...toDeviceEditCall(edit))) as unknown as string[]
       return deviceEditResultSchema.parse({ outcome, others })
@@ -136,7 +134,6 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
   },
   alertAcknowledgment: {
     noun: () => 'alerts',
-    showPrefix: 'netq show',
     async write(call, { id, acknowledgment }) {
       const outcome = await call('netq_acknowledge', id, acknowledgment ? JSON.stringify(acknowledgment) : '')
       return { outcome: acknowledgmentOutcomeSchema.parse(outcome) }
@@ -146,7 +143,9 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
 
 function toScalarWriter({ name, commands, values, wire }: ScalarSetting): SettingWriter<SettingKind> {
   return {
-    noun: () => ('set' in commands ? name : commands.noun.split(' ')[0]!),
+    // The one setting without `set` and `show` is the notifier's.
+    noun: () => ('set' in commands ? name : 'channels'),
+    ...('set' in commands && commands.showUsage && { showPrefix: 'netq config ts show' }),
     write: (call, edit) =>
       call(wire.redisFunction, decodeScalarValue(values, wire.toPeerRequest, edit)!).then(() => ({})),
   }
@@ -175,7 +174,7 @@ export async function applySettingEdit<K extends SettingKind>(
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
-  const { noun, write, showPrefix = 'netq config ts show' } = WRITERS[kind]
+  const { noun, write, showPrefix = 'netq show' } = WRITERS[kind]
   const call: FunctionCaller = (name, ...args) =>
     redis.call('FCALL', name, 0, ...args).catch(explainMissingFunction) as Promise<SettingEditOutcome>
   const result = await write(call, edit)

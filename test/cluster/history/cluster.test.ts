@@ -205,7 +205,7 @@ test('after repeated failovers, the history on all three servers matches the log
     return true
   })
 
-  const added = await cluster.netq('ts02', 'config', 'ts', 'add', 'snapshot', 'before-load', ends[0]!)
+  const added = await cluster.netq('ts02', 'add', 'snapshot', 'before-load', ends[0]!)
   expect(added).toMatchObject({ status: 0, err: '' })
   for (const name of NAMES)
     await until(`${name} resolves the snapshot name`, async () => {

@@ -23,15 +23,14 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   const replica = cluster.servers.find(({ name }) => name !== master.name)!
   const netq = (line: string) => cluster.netq(replica.name, ...line.split(' '))
   const run = (line: string) => expectSuccess(netq(line))
-  const createToken = async (scope: string) =>
-    (await run(`config ts add api-token bot-${scope} scope ${scope}`)).trim()
+  const createToken = async (scope: string) => (await run(`add api-token bot-${scope} scope ${scope}`)).trim()
   const acknowledger = await createToken('acknowledge')
   const acceptor = await createToken('accept')
   await until(
     'all routes are stored',
     async () => JSON.parse(await run('show ip routes json')).route.length === network.rows('route').length,
   )
-  await run('config ts learn baseline')
+  await run('learn baseline')
   network.drop('route', ({ hostname, row }) => hostname !== 'leaf03' && row.prefix === '10.0.0.5/32')
   network.change('leaf01', 'swp51', { mtu: 1400 })
   agents.collect()
@@ -55,7 +54,7 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   await expect.poll(() => run('check mtu')).toMatch(/^Accepted:$/m)
   expect((await netq('check reachability')).status).toBe(1)
 
-  const result = await run(`close alert ${route} comment retired`)
+  const result = await run(`accept alert ${route} comment retired`)
   expect(result).toMatch(/^Accepted: .*^Accepted loss /ms)
   await expect.poll(async () => (await netq('check reachability')).status).toBe(0)
   await expect.poll(() => run(`show alerts ${route}`)).toMatch(/resolved \(accepted\).*retired/s)

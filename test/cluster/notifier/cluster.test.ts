@@ -39,10 +39,10 @@ const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
 
 /** Adds a webhook that gets each network event, as on an upgraded cluster. */
 async function addWebhook(name: string): Promise<void> {
-  expect((await config(name, 'show', 'notifier')).out).toContain('Alert notifications: on')
-  expect(await config(name, 'del', 'notifier', 'alerts')).toMatchObject({ status: 0, err: '' })
-  const words = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await config(name, ...words)).toMatchObject({ status: 0, err: '' })
+  expect((await cluster.netq(name, 'show', 'channels')).out).toContain('Alert notifications: on')
+  expect(await cluster.netq(name, 'del', 'notifier', 'alerts')).toMatchObject({ status: 0, err: '' })
+  const words = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await cluster.netq(name, ...words)).toMatchObject({ status: 0, err: '' })
   await waitForConfigText(receiver.url)
 }
 
@@ -112,10 +112,10 @@ async function expectCaFileReplicated(): Promise<void> {
   const url = `https://127.0.0.1:${(fake.address() as AddressInfo).port}`
   const file = `${fileOf('ts02')}.pem`
   const add = (...urls: string[]) =>
-    config(
+    cluster.netq(
       'ts02',
       'add',
-      'notifier',
+      'channel',
       'alertmanager',
       'am',
       'url',
@@ -130,17 +130,17 @@ async function expectCaFileReplicated(): Promise<void> {
   expect((await add(url)).err).toMatch(/must not contain a private key\nNothing was changed/)
   writeFileSync(file, identity.cert)
   expect(await add(url, 'https://127.0.0.1:1')).toMatchObject({ status: 0, err: '' })
-  expect((await config('ts01', 'notifier', 'test', 'am')).err).toContain(
+  expect((await cluster.netq('ts01', 'test', 'channel', 'am')).err).toContain(
     '1 of 2 Alertmanagers: cannot connect to 127.0.0.1:1 (ECONNREFUSED)',
   )
   expect(await add(url, `${url}/second`)).toMatchObject({ status: 0, err: '' })
   rmSync(file)
   await waitForConfigText(`${url}/second`)
-  expect(await config('ts03', 'notifier', 'test', 'am')).toMatchObject({ status: 0, err: '' })
-  expect((await config('ts03', 'show', 'notifier')).out).toMatch(
+  expect(await cluster.netq('ts03', 'test', 'channel', 'am')).toMatchObject({ status: 0, err: '' })
+  expect((await cluster.netq('ts03', 'show', 'channels')).out).toMatch(
     /^am .*token: \(hidden\), ca: CN=Example CA/m,
   )
-  expect(await config('ts03', 'del', 'notifier', 'alertmanager', 'am')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts03', 'del', 'notifier', 'alertmanager', 'am')).toMatchObject({ status: 0 })
   expect(readProxyEnvironment(cluster.getServer('ts03').paths)).toBeDefined()
 }
 
@@ -187,9 +187,9 @@ describe('notifier in a cluster', () => {
     )
     await waitForConfigText('by hand')
     expect(readFileSync(fileOf('ts03'), 'utf8')).toContain('# by hand')
-    let shown = await config('ts01', 'show', 'notifier')
+    let shown = await cluster.netq('ts01', 'show', 'channels')
     await until('the notifier has loaded the integration', async () => {
-      shown = await config('ts01', 'show', 'notifier')
+      shown = await cluster.netq('ts01', 'show', 'channels')
       return /^hook +webhook +INFO +url: \(hidden\), secret: \(hidden\) +(ok|nothing sent yet)/m.test(
         shown.out,
       )
@@ -198,7 +198,7 @@ describe('notifier in a cluster', () => {
       'netq-notifier is running; this server is the master and is sending notifications.',
     )
     expect(shown.out).toMatch(/^by hand +type: Fan +None/m)
-    const json = (await config('ts01', 'show', 'notifier', 'json')).out
+    const json = (await cluster.netq('ts01', 'show', 'channels', 'json')).out
     expect(JSON.parse(json).settings.filters[0].name).toBe('by hand')
     for (const text of [shown.out, json]) {
       expect(text).not.toContain(SECRET)
@@ -207,19 +207,19 @@ describe('notifier in a cluster', () => {
 
     appendFileSync(fileOf('ts01'), 'notifier-silences:\n  - {name: x, ruel: {}}\n')
     await until('the error is shown with its line', async () => {
-      const { out } = await config('ts01', 'show', 'notifier')
+      const { out } = await cluster.netq('ts01', 'show', 'channels')
       return /netq\.yml, line \d+: .*unknown key `ruel`/.test(out)
     })
-    const refused = await config('ts01', 'add', 'notifier', 'loglevel', 'debug')
+    const refused = await cluster.netq('ts01', 'add', 'notifier', 'loglevel', 'debug')
     expect(refused.status).toBe(1)
     expect(refused.err).toMatch(/line \d+: .*ruel[\s\S]*Nothing was changed/)
-    expect((await config('ts02', 'show', 'notifier')).out).toMatch(/^by hand/m)
+    expect((await cluster.netq('ts02', 'show', 'channels')).out).toMatch(/^by hand/m)
     writeFileSync(fileOf('ts01'), readFileSync(fileOf('ts02'), 'utf8'))
 
-    const unknown = await config('ts02', 'add', 'notifier', 'filter', 'a', 'output', 'nobody')
+    const unknown = await cluster.netq('ts02', 'add', 'filter', 'a', 'output', 'nobody')
     expect(unknown).toMatchObject({ status: 1, out: '' })
     expect(unknown.err).toContain('nobody')
-    expect((await config('ts02', 'del', 'notifier', 'slack', 'x')).err).toContain('Unknown slack x')
+    expect((await cluster.netq('ts02', 'del', 'notifier', 'slack', 'x')).err).toContain('Unknown slack x')
 
     await expectCaFileReplicated()
   })
@@ -239,14 +239,23 @@ describe('notifier in a cluster', () => {
       /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}\+00:00 \S+ netq-notifier\[\d+\]: ERROR: filter#default: LINK: leaf01 swp1: /m,
     )
     await until('the failure is shown', async () => {
-      const { out } = await config('ts01', 'show', 'notifier')
+      const { out } = await cluster.netq('ts01', 'show', 'channels')
       if (!/^hook .* failing for \d+s: .*503/m.test(out)) throw new Error(out)
       return true
     })
     receiver.answer = () => 200
     await waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
 
-    const silence = await config('ts02', 'add', 'notifier', 'silence', 'hostname', 'leaf02', 'for', '2h')
+    const silence = await cluster.netq(
+      'ts02',
+      'add',
+      'notifier',
+      'silence',
+      'hostname',
+      'leaf02',
+      'for',
+      '2h',
+    )
     expect(silence.out).toMatch(/^Added silence silence-1: events with hostname leaf02 are not sent until /)
     await waitForConfigText('silence-1')
     await until('the silence is active', async () => {
@@ -262,17 +271,17 @@ describe('notifier in a cluster', () => {
     expect((await config('ts03', 'notifier', 'explain', 'type', 'bogus')).err).toContain(
       'Unknown event type bogus. Valid types: Link, BgpSession, ',
     )
-    await config('ts03', 'del', 'notifier', 'silence', 'silence-1')
+    await cluster.netq('ts03', 'del', 'notifier', 'silence', 'silence-1')
 
     const before = receiver.events.length
-    expect((await config('ts02', 'notifier', 'test', 'hook')).out).toBe(
+    expect((await cluster.netq('ts02', 'test', 'channel', 'hook')).out).toBe(
       'hook accepted the test notification\n',
     )
     const messages = receiver.events.slice(before).map(({ message }) => message)
     expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
       'TEST: test notification for hook, sent by an operator',
     ])
-    expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain('Unknown channel nobody')
+    expect((await cluster.netq('ts02', 'test', 'channel', 'nobody')).err).toContain('Unknown channel nobody')
 
     for (let i = 0; i < 3; i++) {
       first.set(2, 'down')
@@ -288,9 +297,11 @@ describe('notifier in a cluster', () => {
   test('does not page for a renamed host, and links its next alert to the console', async () => {
     await cluster.form()
     await cluster.startHistory()
-    await config('ts01', 'set', 'alert-severity', 'fixed')
-    await config('ts01', 'add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
-    expect(await config('ts02', 'add', 'notifier', 'console-url', 'https://netq.example.net')).toMatchObject({
+    await cluster.netq('ts01', 'set', 'alert-severity', 'fixed')
+    await cluster.netq('ts01', 'add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
+    expect(
+      await cluster.netq('ts02', 'add', 'notifier', 'console-url', 'https://netq.example.net'),
+    ).toMatchObject({
       status: 0,
     })
     nodes = await FakeNodes.start(cluster, 2, 3)

@@ -40,10 +40,10 @@ test('labels scope a threshold and a silence, reach the alert, and outlast the m
     expect(result).toMatchObject({ status: 0 })
     return result.out
   }
-  await run(`config ts add notifier webhook noc url ${receiver.url} secret`, SECRET)
-  await run('config ts add label leaf01,leaf02 role=leaf site=ams')
-  await run('config ts add label leaf02 site=lab')
-  await run('config ts add notifier silence hostname site=lab for 1h')
+  await run(`add channel webhook noc url ${receiver.url} secret`, SECRET)
+  await run('add label leaf01,leaf02 role=leaf site=ams')
+  await run('add label leaf02 site=lab')
+  await run('add notifier silence hostname site=lab for 1h')
   await run('add tca event_id TCA_SENSOR_STATE scope role=leaf severity error channel noc')
   for (const node of nodes) node.start()
 
@@ -59,7 +59,7 @@ test('labels scope a threshold and a silence, reach the alert, and outlast the m
   expect(await run('show audit json')).toContain('"labels": "role=leaf,site=ams"')
 
   await cluster.servers[0]!.kill()
-  await until('the new master takes a label', () => run('config ts add label site=lab rack=r2'))
+  await until('the new master takes a label', () => run('add label site=lab rack=r2'))
   await until('it has the earlier labels too', async () =>
     /leaf02/.test(await run('role=leaf+rack=r2 show agents')),
   )

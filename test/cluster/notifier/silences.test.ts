@@ -12,8 +12,8 @@ test('only a token with the scope adds and ends a silence, and every change is a
   const netq = async (line: string) => (await cluster.netq('ts02', ...line.split(' '))).out.trim()
   const waitForOutput = (line: string, pattern: RegExp) =>
     until(`${line} shows ${pattern}`, async () => pattern.test(await netq(line)))
-  const reader = await netq('config ts add api-token reader')
-  const bot = await netq('config ts add api-token bot scope silence')
+  const reader = await netq('add api-token reader')
+  const bot = await netq('add api-token bot scope silence')
   const send = async (method: string, path: string, request?: unknown, token = bot) => {
     const options = { method, token, ...(request !== undefined && { body: JSON.stringify(request) }) }
     const { status, body } = await fetchRest(replica.address, `/api/v1/silences${path}`, options)

@@ -46,7 +46,7 @@ test('a threshold notifies only its channel, once when it fires and once when it
     return result.out
   }
   for (const [name, { url }] of Object.entries({ chosen, other }))
-    await run('config', 'ts', 'add', 'notifier', 'webhook', name, 'url', url, 'secret', SECRET)
+    await run('add', 'channel', 'webhook', name, 'url', url, 'secret', SECRET)
   node.start()
   await run('add', 'tca', 'event_id', 'TCA_SENSOR_STATE', 'severity', 'error', 'channel', 'chosen')
 

@@ -72,8 +72,8 @@ function startNode(): void {
 }
 
 async function addWebhook(): Promise<void> {
-  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await cluster.netq('ts02', 'config', 'ts', ...hook)).toMatchObject({ status: 0 })
+  const hook = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await cluster.netq('ts02', ...hook)).toMatchObject({ status: 0 })
 }
 
 /** Waits until `netq show validation watch` on this server has the verdict, and returns the result. */
@@ -97,7 +97,7 @@ test('a scheduled check survives a failover and notifies once on failure and onc
   await cluster.form()
   await addWebhook()
   startNode()
-  const add = ['config', 'ts', 'add', 'validation', 'peering', 'type', 'bgp', 'every', '5m']
+  const add = ['add', 'validation', 'peering', 'type', 'bgp', 'every', '5m']
   expect(await cluster.netq('ts02', ...add)).toMatchObject({
     status: 0,
     out: 'Added validation peering: the master runs check bgp every 5m and sends an event when it fails or recovers. To see the results: netq show validation peering\n',

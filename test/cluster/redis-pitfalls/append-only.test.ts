@@ -83,8 +83,8 @@ test('damaged servers copy an intact one by themselves; without one they page, a
   const [first, second, third] = servers as [LabServer, LabServer, LabServer]
   third.extras = ['netq-notifier']
   await rig.form()
-  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await config(first, ...hook)).toMatchObject({ status: 0 })
+  const hook = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await rig.cluster.netq(first.name, ...hook)).toMatchObject({ status: 0 })
   await until(
     'the notifier has a copy',
     () => !!readFileIfExists(third.paths.notifierSettings)?.includes('hook'),
@@ -226,8 +226,8 @@ test('files that are deleted under running servers are written again, or the ser
   const [master, second, third] = servers as [LabServer, LabServer, LabServer]
   master.extras = ['netq-notifier']
   await rig.form()
-  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await config(master, ...hook)).toMatchObject({ status: 0 })
+  const hook = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await rig.cluster.netq(master.name, ...hook)).toMatchObject({ status: 0 })
   const load = await rig.load({ kind: 'agent', count: 3 })
   await waitForSync()
   // Redis cannot write a new manifest, so its rewrites fail.

@@ -62,9 +62,7 @@ test("configures the notifier from a replica without logging in to the master's 
     seen += 1
   })
   for (const level of ['debug', 'warning', 'info', 'error', 'debug'])
-    expect(
-      await cluster.netq(replica.name, 'config', 'ts', 'add', 'notifier', 'loglevel', level),
-    ).toMatchObject({
+    expect(await cluster.netq(replica.name, 'add', 'notifier', 'loglevel', level)).toMatchObject({
       status: 0,
       err: '',
     })

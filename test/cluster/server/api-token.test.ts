@@ -29,7 +29,6 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const NAMES = ['ts01', 'ts02', 'ts03']
-const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
 const get = (name: string, path: string, token?: string) =>
   fetchRest(cluster.getServer(name).address, `/api/v1/${path}`, { token })
 /** Returns the HTTP status of a query with this token on each server. */
@@ -37,7 +36,7 @@ const statuses = (names: readonly string[], token: string) =>
   Promise.all(names.map(async (name) => (await get(name, 'agents', token)).status))
 
 async function createToken(on: string, name: string): Promise<string> {
-  const { status, out, err } = await ts(on, 'add', 'api-token', name)
+  const { status, out, err } = await cluster.netq(on, 'add', 'api-token', name)
   expect({ status, err }).toEqual({
     status: 0,
     err: `Created API token ${name}. It is valid on every telemetry server and will not be shown again.\n`,
@@ -47,13 +46,13 @@ async function createToken(on: string, name: string): Promise<string> {
 }
 
 const listTokenNames = async (on: string) => {
-  const { tokens } = JSON.parse((await ts(on, 'show', 'api-token', 'json')).out)
+  const { tokens } = JSON.parse((await cluster.netq(on, 'show', 'api-token', 'json')).out)
   return (tokens as { name: string }[]).map(({ name }) => name)
 }
 
 it('a token created on any server works on all, survives a failover, and can be revoked', async () => {
   const empty = 'No API tokens are configured. To create one, run: netq add api-token <name>\n'
-  expect(await ts('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
+  expect(await cluster.netq('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
   // netqd opens its port once the server has a certificate.
   await until('every server rejects a request without a token', async () => {
     const before = await Promise.all(NAMES.map((name) => get(name, 'agents')))
@@ -66,13 +65,13 @@ it('a token created on any server works on all, survives a failover, and can be 
   await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
-  expect(await ts('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
+  expect(await cluster.netq('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
     err: 'API token dashboard already exists. Nothing was changed. To list the tokens: netq show api-token\n',
   })
   // With `json`, each command prints JSON lines that include the exit status.
   const lines = async (...words: string[]) =>
-    (await ts('ts03', ...words, 'json')).out
+    (await cluster.netq('ts03', ...words, 'json')).out
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
@@ -88,15 +87,15 @@ it('a token created on any server works on all, survives a failover, and can be 
     { code: 'api-token-deleted' },
     { exit: 0 },
   ])
-  expect((await ts('ts01', 'add', 'api-token', '-x')).status).not.toBe(0)
-  expect(await ts('ts01', 'add', 'api-token', 'a/b')).toMatchObject({
+  expect((await cluster.netq('ts01', 'add', 'api-token', '-x')).status).not.toBe(0)
+  expect(await cluster.netq('ts01', 'add', 'api-token', 'a/b')).toMatchObject({
     status: 1,
     err: expect.stringMatching(/^A token name must be 1 to 64 letters/),
   })
   const other = await createToken('ts01', 'backup-script')
   expect(other).not.toBe(token)
   await until('ts03 lists both', async () => (await listTokenNames('ts03')).length === 2)
-  const { out } = await ts('ts03', 'show', 'api-token')
+  const { out } = await cluster.netq('ts03', 'show', 'api-token')
   expect(out).toMatch(/^Name +Made +By +Scope +Expires +Last Used\n/)
   expect(out).toMatch(
     new RegExp(
@@ -108,7 +107,7 @@ it('a token created on any server works on all, survives a failover, and can be 
       `\ndashboard +[\\dms:]+ ago +root on ${cluster.getServer('ts02').address} +\\S+ +never +.+\n$`,
     ),
   )
-  const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']
+  const typed = ['--on', 'ts03', 'del', 'api-token', 'd']
   expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
 
   const master = await cluster.master()
@@ -127,7 +126,7 @@ it('a token created on any server works on all, survives a failover, and can be 
     async () => (await statuses(remaining, token)).join() === '200,200',
   )
   await until('the token is deleted', async () => {
-    const { status, err } = await ts(remaining[0]!, 'del', 'api-token', 'dashboard')
+    const { status, err } = await cluster.netq(remaining[0]!, 'del', 'api-token', 'dashboard')
     // The previous attempt may have been applied without being acknowledged in time.
     return status === 0 || err.startsWith('Unknown API token dashboard')
   })
@@ -136,7 +135,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   })
   // Revoking the token ends the event stream.
   expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
-  expect(await ts(remaining[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
+  expect(await cluster.netq(remaining[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
     err: 'Unknown API token dashboard. Nothing was changed. To list the tokens: netq show api-token\n',
   })
@@ -156,7 +155,7 @@ it('a token created on any server works on all, survives a failover, and can be 
 })
 
 it('a token is limited to its scope and lifetime, and every server shows its last use', async () => {
-  const add = (...words: string[]) => ts('ts02', 'add', 'api-token', ...words)
+  const add = (...words: string[]) => cluster.netq('ts02', 'add', 'api-token', ...words)
   const { out, err } = await add('pipeline', 'scope', 'check,trace', 'expires', '90d')
   expect(err).toMatch(/^Created API token pipeline with the scope check,trace\. .* until 20.*Z, and/)
   await until(
@@ -166,7 +165,7 @@ it('a token is limited to its scope and lifetime, and every server shows its las
   expect(await statuses(['ts03'], out.trim())).toEqual([403])
   for (const name of NAMES)
     await until(`${name} shows the use`, async () => {
-      const { tokens } = JSON.parse((await ts(name, 'show', 'api-token', 'json')).out)
+      const { tokens } = JSON.parse((await cluster.netq(name, 'show', 'api-token', 'json')).out)
       const listed = tokens.find((token) => token.name === 'pipeline')
       expect(listed).toMatchObject({
         scopes: ['check', 'trace'],
@@ -177,7 +176,7 @@ it('a token is limited to its scope and lifetime, and every server shows its las
     })
   const brief = (await add('brief', 'expires', '1s')).out.trim()
   await until('it expires', async () => (await get('ts01', 'agents', brief)).body.includes('"expired-token"'))
-  expect((await ts('ts01', 'show', 'api-token')).out).toMatch(/\nbrief .* expired /)
+  expect((await cluster.netq('ts01', 'show', 'api-token')).out).toMatch(/\nbrief .* expired /)
   expect(await add('typo', 'scope', 'checks')).toMatchObject({
     status: 1,
     err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, metrics, audit, acknowledge, accept, silence, change, configure. Nothing was changed.\n",
@@ -195,7 +194,9 @@ const fixedRange = {
 }
 
 it('every query returns the same result over REST as from the CLI', async () => {
-  const token = (await ts('ts01', 'add', 'api-token', 'same', 'scope', TOKEN_SCOPES.join())).out.trim()
+  const token = (
+    await cluster.netq('ts01', 'add', 'api-token', 'same', 'scope', TOKEN_SCOPES.join())
+  ).out.trim()
   await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
@@ -262,11 +263,11 @@ it('a threshold rule is added on one replica, changed on the other, audited and 
     /netq add tca.*recovery.70/.test((await tca('ts02', 'show audit')).out),
   )
   expect(await tca('ts02', `del tca tca_id ${name}`)).toMatchObject({ status: 0 })
-  expect(await ts('ts02', 'del', 'api-token', 'thresholds')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', 'del', 'api-token', 'thresholds')).toMatchObject({ status: 0 })
 })
 
 it('a suppression created on one server is visible on all until it is deleted', async () => {
-  const add = (...words: string[]) => ts('ts02', 'add', 'suppression', 'spare', 'check', ...words)
+  const add = (...words: string[]) => cluster.netq('ts02', 'add', 'suppression', 'spare', 'check', ...words)
   expect(await add('nothing')).toMatchObject({
     status: 1,
     err: expect.stringContaining('Unknown check nothing'),
@@ -277,14 +278,14 @@ it('a suppression created on one server is visible on all until it is deleted', 
   )
   for (const name of NAMES)
     await until(`${name} has it`, async () => {
-      const { suppressions } = JSON.parse((await ts(name, 'show', 'suppression', 'json')).out)
+      const { suppressions } = JSON.parse((await cluster.netq(name, 'show', 'suppression', 'json')).out)
       expect(suppressions).toMatchObject([
         { name: 'spare', check: 'interfaces', about: 'swp3*', hostname: null },
       ])
       return true
     })
-  expect(await ts('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 0 })
-  expect(await ts('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 1 })
+  expect(await cluster.netq('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 1 })
 })
 
 it('an alert is acknowledged on any server, from the CLI or with a token that has the scope', async () => {
@@ -309,7 +310,9 @@ it('an alert is acknowledged on any server, from the CLI or with a token that ha
   expect((await cluster.netq(other.name, 'show', 'alerts')).err).toContain('NOT EVALUATED')
 
   const reader = await createToken(replica.name, 'reader')
-  const token = (await ts(replica.name, 'add', 'api-token', 'bot', 'scope', 'acknowledge')).out.trim()
+  const token = (
+    await cluster.netq(replica.name, 'add', 'api-token', 'bot', 'scope', 'acknowledge')
+  ).out.trim()
   await until(
     'the replica has both tokens',
     async () => (await get(replica.name, 'agents', token)).status === 403,

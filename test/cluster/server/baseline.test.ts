@@ -85,13 +85,13 @@ async function findReplica(): Promise<string> {
 test('a route that is lost everywhere fails through a failover, a restart and a restore, until it is accepted', async () => {
   await waitForRouteCount(network.rows('route').length)
   await waitForCheck(undefined)
-  await run(await findReplica(), 'config ts learn baseline')
+  await run(await findReplica(), 'learn baseline')
   const beforeLoss = new Date().toISOString()
   await waitForCheck(undefined, NAMES, 'around', beforeLoss)
   withdraw(LOST_PREFIX)
   const [id] = /\b[0-9a-f]{6}\b/.exec(await waitForCheck(LOST_PREFIX))!
   const duringLoss = new Date().toISOString()
-  await run('ts01', 'config ts learn baseline')
+  await run('ts01', 'learn baseline')
   await run('ts01', 'config ts backup')
 
   const master = await cluster.master()
@@ -104,13 +104,11 @@ test('a route that is lost everywhere fails through a failover, a restart and a 
   const replica = await findReplica()
   await waitForCheck(LOST_PREFIX)
 
-  expect(await cluster.netq(replica, 'config', 'ts', 'accept', 'loss', '000000')).toMatchObject({ status: 1 })
-  expect(await run(replica, `config ts accept loss ${id}`)).toMatch(`Accepted loss ${id}`)
+  expect(await cluster.netq(replica, 'accept', 'loss', '000000')).toMatchObject({ status: 1 })
+  expect(await run(replica, `accept loss ${id}`)).toMatch(`Accepted loss ${id}`)
   await waitForCheck(undefined)
   const afterAcceptance = new Date().toISOString()
-  await expect
-    .poll(() => run('ts01', 'show audit'))
-    .toMatch(RegExp(`succeeded +netq config ts accept loss id=${id}`))
+  await expect.poll(() => run('ts01', 'show audit')).toMatch(RegExp(`succeeded +netq accept loss id=${id}`))
   await waitForCheck(undefined, NAMES, 'around', afterAcceptance)
 
   // What a server has not recorded when the restore replaces the log becomes a gap.
@@ -123,7 +121,7 @@ test('a route that is lost everywhere fails through a failover, a restart and a 
   await waitForCheck(LOST_PREFIX, NAMES, 'around', new Date().toISOString())
   await waitForCheck(LOST_PREFIX, NAMES, 'around', duringLoss)
   for (const time of [beforeLoss, afterAcceptance]) await waitForCheck(undefined, NAMES, 'around', time)
-  expect(await run(await findReplica(), 'config ts accept loss all')).toContain(LOST_PREFIX)
+  expect(await run(await findReplica(), 'accept loss all')).toContain(LOST_PREFIX)
   await waitForCheck(undefined)
 })
 

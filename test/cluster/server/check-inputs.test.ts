@@ -15,12 +15,10 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
-
 /** Waits until a server's `show` output matches. */
 const waitForOutput = (on: string, subject: string, pattern: RegExp) =>
   until(`${on} shows ${pattern}`, async () => {
-    const { out, err } = await ts(on, 'show', subject)
+    const { out, err } = await cluster.netq(on, 'show', subject)
     if (!pattern.test(out)) throw new Error(out + err)
     return true
   })
@@ -31,7 +29,7 @@ it('a custom check defined on one server is used by all until its file is remove
   mkdirSync(checks, { recursive: true })
   writeFileSync(file, 'table: link\nmust: {state: up}\nmessage: an uplink is down\n')
   await waitForOutput('ts03', 'checks', /^uplinks +link +\* +an uplink is down +0 hosts, 0 rows$/m)
-  const { out } = await cluster.netq('ts01', 'check', 'own')
+  const { out } = await cluster.netq('ts01', 'check', 'custom')
   expect(out).toMatch(/^0 +uplinks +unknown +0 +0 +0$/m)
 
   writeFileSync(file, 'table: link\nmust: {color: red}\nmessage: an uplink is down\n')
@@ -48,14 +46,14 @@ it('a custom check defined on one server is used by all until its file is remove
 it('a blueprint added on one server is used by all', async () => {
   const file = join(cluster.folder, 'topology.dot')
   writeFileSync(file, 'graph {\n  "leaf01":"swp51" -- "spine01"\n}\n')
-  expect(await ts('ts02', 'add', 'blueprint', file)).toMatchObject({
+  expect(await cluster.netq('ts02', 'add', 'blueprint', file)).toMatchObject({
     status: 1,
     err: expect.stringMatching(
       /topology\.dot, line 2: .* is not a valid link; expected an edge such as .*\nNothing was changed\.\n$/,
     ),
   })
   writeFileSync(file, 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1"\n}\n')
-  expect(await ts('ts02', 'add', 'blueprint', file)).toMatchObject({
+  expect(await cluster.netq('ts02', 'add', 'blueprint', file)).toMatchObject({
     status: 0,
     out: 'Saved the blueprint with 1 link. To compare it with the actual cabling: netq check topology\n',
   })
@@ -66,11 +64,11 @@ it('a blueprint added on one server is used by all', async () => {
     status: 2,
   })
   writeFileSync(file, 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1" [LLDP="match=name"]\n}\n')
-  expect(await ts('ts02', 'add', 'blueprint', file)).toMatchObject({
+  expect(await cluster.netq('ts02', 'add', 'blueprint', file)).toMatchObject({
     status: 0,
     out: expect.stringMatching(/^Saved .*\nWarning: .*topology\.dot, line 2: .* The option is ignored\n$/),
   })
-  expect(await ts('ts01', 'del', 'blueprint')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts01', 'del', 'blueprint')).toMatchObject({ status: 0 })
   await waitForOutput('ts02', 'blueprint', /^No blueprint is configured/)
 })
 
@@ -78,17 +76,17 @@ it('an intent added on one server is shown by all, and a faulty file changes not
   const file = join(cluster.folder, 'intent.yml')
   const text = 'rules:\n  internet:\n    from: role=leaf\n    reach: 0.0.0.0/0\n'
   writeFileSync(file, text)
-  expect(await ts('ts02', 'add', 'intent', file)).toMatchObject({
+  expect(await cluster.netq('ts02', 'add', 'intent', file)).toMatchObject({
     status: 0,
     out: 'Saved the intent with 1 rule. To check it: netq check reachability\n',
   })
   writeFileSync(file, text.replace('/0', '/33'))
-  expect(await ts('ts02', 'add', 'intent', file)).toMatchObject({
+  expect(await cluster.netq('ts02', 'add', 'intent', file)).toMatchObject({
     status: 1,
     err: expect.stringMatching(/intent\.yml, line 4: .*\nNothing was changed\.\n$/),
   })
   await waitForOutput('ts03', 'intent', new RegExp(`^${text}$`))
-  expect(await ts('ts03', 'del', 'intent')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts03', 'del', 'intent')).toMatchObject({ status: 0 })
   await waitForOutput('ts02', 'intent', /^No intent is declared/)
   await until('both changes are in the audit log', async () => {
     const { out } = await cluster.netq('ts01', 'show', 'audit', 'json')

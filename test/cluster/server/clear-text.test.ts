@@ -19,13 +19,13 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const names = ['ts01', 'ts02', 'ts03']
-const set = (on: string, choice: string) => cluster.netq(on, 'config', 'ts', 'set', 'clear-text', choice)
+const set = (on: string, choice: string) => cluster.netq(on, 'set', 'clear-text', choice)
 
 /** Waits until every server reports that it is in the given mode. */
 async function waitForMode(choice: string, on = names): Promise<void> {
   await until(`clear text is ${choice}`, async () => {
     for (const name of on) {
-      const { out } = await cluster.netq(name, 'config', 'ts', 'show', 'clear-text', 'json')
+      const { out } = await cluster.netq(name, 'show', 'clear-text', 'json')
       const { clearText, servers } = JSON.parse(out)
       const modes = servers.map((server: { clearText: string }) => server.clearText).join(' ')
       if (clearText !== choice || modes !== `${choice} ${choice} ${choice}`) throw new Error(out)
@@ -56,7 +56,7 @@ const pingAllInClear = () =>
 test('refusing clear text moves running servers and agents to TLS, and locks out other clients', async () => {
   await cluster.load()
   const old = await connect({ host: cluster.addresses[0]!, port: REDIS_PORT })
-  const initial = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text')
+  const initial = await cluster.netq('ts01', 'show', 'clear-text')
   expect(initial.out).toMatch(/^Clients connected to this server in clear text: 127\./m)
   // The command fails while any server's report is late, so retry.
   await expect.poll(() => set('ts02', 'refused'), { interval: 200 }).toMatchObject({ status: 0 })
@@ -95,7 +95,7 @@ test('refusing clear text moves running servers and agents to TLS, and locks out
   }
   const { out } = await cluster.netq('ts01', 'show', 'agents', 'json')
   expect(out).toContain('"load1"')
-  const shown = await cluster.netq('ts03', 'config', 'ts', 'show', 'clear-text')
+  const shown = await cluster.netq('ts03', 'show', 'clear-text')
   expect(shown.out).toMatch(/^Clear text is refused\.$/m)
 })
 

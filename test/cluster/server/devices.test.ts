@@ -56,12 +56,9 @@ test('a device is added, polled and deleted through any server, and its secrets 
   expect(await run('ts01', add('campus'))).toContain('Updated device edge-1')
   await waitForOutput('ts02', 'show devices json', /"state": "ok"/)
 
-  for (const line of [
-    'decommission edge-1 yes',
-    'config ts accept agent edge-1 fingerprint 3F0A-915C-D277-08EE yes',
-  ])
+  for (const line of ['decommission edge-1 yes', 'accept agent edge-1 fingerprint 3F0A-915C-D277-08EE yes'])
     expect(await run('ts02', line, 1)).toContain('netq del device edge-1')
-  expect(await run('ts02', 'config ts show enrollment')).not.toContain('edge-1')
+  expect(await run('ts02', 'show enrollment')).not.toContain('edge-1')
   expect(spawnNetq('__complete del credential ').stdout).toBe('campus\ncore\nwrong\n')
   await run('ts02', 'query show tables')
   await run('ts02', 'show agents json')

@@ -22,8 +22,6 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
-
 const startNode = (host: string, directory: string, ifname: string) =>
   startOneLinkNode(cluster, host, join(cluster.folder, 'nodes', directory), ifname)
 
@@ -90,11 +88,11 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   const { out } = await cluster.netq('ts03', 'leaf02', 'show', 'agents', 'json')
   expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
   expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp1')
-  const plan = await ts('ts03', 'accept', 'agent', 'leaf02')
+  const plan = await cluster.netq('ts03', 'accept', 'agent', 'leaf02')
   expect(plan.out).toContain(
     `leaf02 would be reassigned to the pending agent with fingerprint ${fingerprint} (self-reported address 127.`,
   )
-  expect(await ts('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
+  expect(await cluster.netq('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
     status: 0,
     out: 'Approved leaf02. Pending agents connect within 10 s.\n',
   })
@@ -115,7 +113,7 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp9')
   // Approve by the fingerprint from the node's own status, because a different agent may be listed.
   const match = ['accept', 'agent', 'leaf02', 'fingerprint', previous.status()!.fingerprint!]
-  expect(await ts('ts02', ...match, 'yes')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', ...match, 'yes')).toMatchObject({ status: 0 })
   await previous.is('connected')
   await waitForInterfaces('leaf02', 'swp1')
   await second.is('refused')
@@ -143,39 +141,41 @@ test('an agent of build f0105f5 with an uppercase hostname keeps its identity af
 test('the enrollment mode requires approval or a token for new hosts, and leaves existing hosts alone', async () => {
   const known = startNode('leaf04', 'known', 'swp4')
   await known.is('connected')
-  expect(await ts('ts02', 'set', 'enrolment', 'approve')).toMatchObject({
+  expect(await cluster.netq('ts02', 'set', 'enrollment', 'approve')).toMatchObject({
     status: 0,
     out: 'New hosts need operator approval. Enrolled hosts are not affected.\n',
   })
-  await until('ts01 has it', async () => /\(approve\)/.test((await ts('ts01', 'show', 'enrolment')).out))
+  await until('ts01 has it', async () =>
+    /\(approve\)/.test((await cluster.netq('ts01', 'show', 'enrollment')).out),
+  )
   const fresh = startNode('vm1', 'vm1', 'eth0')
   await fresh.is('refused')
   await until('ts03 lists it', async () => {
-    const { out } = await ts('ts03', 'show', 'enrolment', 'json')
+    const { out } = await cluster.netq('ts03', 'show', 'enrollment', 'json')
     const { enrolment, asking } = JSON.parse(out)
     const match = asking.find((item: { hostname: string }) => item.hostname === 'vm1')
     return enrolment === 'approve' && match?.fingerprint === fresh.status()!.fingerprint && !match.known
   })
-  expect((await ts('ts03', 'show', 'enrolment')).out).toMatch(
+  expect((await cluster.netq('ts03', 'show', 'enrollment')).out).toMatch(
     /\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/,
   )
   expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
     'ASKING: 1 new host is waiting for approval. For details: netq show enrollment',
   )
-  expect(await ts('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
+  expect(await cluster.netq('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
     status: 1,
     out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment\n',
   })
-  expect(await ts('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')
   await waitForInterfaces('vm1', 'eth0')
   expect(known.status()).toMatchObject({ state: 'connected' })
 
-  expect(await ts('ts01', 'set', 'enrolment', 'token')).toMatchObject({ status: 0 })
-  const created = await ts('ts03', 'add', 'enrolment-token', 'rack7')
+  expect(await cluster.netq('ts01', 'set', 'enrollment', 'token')).toMatchObject({ status: 0 })
+  const created = await cluster.netq('ts03', 'add', 'enrollment-token', 'rack7')
   expect(created.out).toMatch(/^enrol_[\w-]{43}\n$/)
   expect(created.err).toMatch(/^Created enrollment token rack7\. It will not be shown again\./)
-  expect(await ts('ts02', 'add', 'enrolment-token', 'rack7')).toMatchObject({ status: 1 })
+  expect(await cluster.netq('ts02', 'add', 'enrollment-token', 'rack7')).toMatchObject({ status: 1 })
   const root = join(cluster.folder, 'nodes', 'vm2')
   replaceFile(resolvePaths(root).agentToken, created.out, 0o600)
   const withToken = startNode('vm2', 'vm2', 'eth0')
@@ -183,24 +183,24 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   const without = startNode('vm3', 'vm3', 'eth0')
   await without.is('refused')
   expect(without.status()!.sentence).toMatch(/^vm3 is a new host and needs a valid enrollment token/)
-  expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({ status: 0 })
-  expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({
+  expect(await cluster.netq('ts02', 'del', 'enrollment-token', 'rack7')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', 'del', 'enrollment-token', 'rack7')).toMatchObject({
     status: 1,
     err: 'Unknown enrollment token rack7. Nothing was changed. To list the tokens: netq show enrollment\n',
   })
   const early = ['accept', 'agent', 'vm4', 'fingerprint', 'ABCD-EF01-2345-6789']
-  expect((await ts('ts02', ...early)).out).toContain(
+  expect((await cluster.netq('ts02', ...early)).out).toContain(
     'vm4 would be approved in advance, with fingerprint ABCD-EF01-2345-6789.\n',
   )
-  expect(await ts('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
   await until('ts01 shows the pre-approved host', async () =>
-    /^vm4 +ABCD-EF01-2345-6789$/m.test((await ts('ts01', 'show', 'enrolment')).out),
+    /^vm4 +ABCD-EF01-2345-6789$/m.test((await cluster.netq('ts01', 'show', 'enrollment')).out),
   )
   expect(await cluster.netq('ts01', 'decommission', 'VM4', 'yes')).toMatchObject({
     status: 0,
     out: 'Decommissioned vm4.\n',
   })
-  expect(await ts('ts01', 'set', 'enrolment', 'open')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts01', 'set', 'enrollment', 'open')).toMatchObject({ status: 0 })
   await without.is('connected')
 })
 

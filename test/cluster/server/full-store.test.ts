@@ -22,7 +22,7 @@ beforeAll(async () => {
   await cluster.form()
   await setDataLimit(24)
   // One minute of log is enough here. Each host's fair share is derived from it.
-  await cluster.netq('ts01', 'config', 'ts', 'set', 'limit', 'log-minutes', '1')
+  await cluster.netq('ts01', 'set', 'limit', 'log-minutes', '1')
   await cluster.load(3)
 })
 afterAll(() => cluster.end())

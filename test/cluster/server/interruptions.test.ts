@@ -67,7 +67,7 @@ describe('a switchover', () => {
 test('a switch to TLS completes when cts-auth is killed after Redis has changed its ports', async () => {
   const { master } = await cluster.waitForAgreement(three)
   const replica = cluster.servers.find(({ address }) => address !== master)!
-  const run = (...words: string[]) => cluster.netq(getServer(master).name, 'config', 'ts', ...words)
+  const run = (...words: string[]) => cluster.netq(getServer(master).name, ...words)
   // The command fails while any server's report is late.
   const setMode = (mode: string) =>
     until(`clear text is set to ${mode}`, async () => (await run('set', 'clear-text', mode)).status === 0)

@@ -66,7 +66,7 @@ test("the servers' own agents join a hardened cluster with them, and so does a r
   await expectInCluster(heir)
   expect((await netq('ts01', 'show silences')).out).not.toContain('ts03')
 
-  await succeed('ts01', 'config ts revoke agent ts02')
+  await succeed('ts01', 'revoke agent ts02')
   await expect.poll(() => agents[1]!.status()).toMatchObject({ state: 'refused', asks: true })
 })
 

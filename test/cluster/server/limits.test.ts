@@ -23,44 +23,40 @@ const readAgentStatus = () =>
   ) as AgentStatusFile
 
 test('a limit set on one server applies on all, and is shown with its default', async () => {
-  expect(await run('ts02', 'config ts set limit rows 50')).toMatchObject({
+  expect(await run('ts02', 'set limit rows 50')).toMatchObject({
     status: 0,
     out: 'Set the limit rows to 50 per host.\n',
   })
   await until('ts03 has it', async () => {
-    const { limits } = JSON.parse((await run('ts03', 'config ts show limits json')).out) as {
+    const { limits } = JSON.parse((await run('ts03', 'show limits json')).out) as {
       limits: { name: string; amount: number; default: number }[]
     }
     return limits[0]!.name === 'rows' && limits[0]!.amount === 50 && limits[0]!.default === 250_000
   })
-  expect((await run('ts03', 'config ts show limits')).out).toMatch(/^rows +50 +a host +250000 *$/m)
-  expect((await run('ts01', 'config ts set limit rows default')).out).toBe(
-    'Set the limit rows to 250000 per host.\n',
-  )
-  expect(await run('ts01', 'config ts set limit rows 0')).toMatchObject({ status: 3 })
-  expect((await run('ts02', 'config ts set limit past-days 7 route')).out).toBe(
+  expect((await run('ts03', 'show limits')).out).toMatch(/^rows +50 +a host +250000 *$/m)
+  expect((await run('ts01', 'set limit rows default')).out).toBe('Set the limit rows to 250000 per host.\n')
+  expect(await run('ts01', 'set limit rows 0')).toMatchObject({ status: 3 })
+  expect((await run('ts02', 'set limit history-days 7 route')).out).toBe(
     'Set the history retention to 7 days for table route.\n',
   )
-  expect((await run('ts01', 'config ts show limits')).out).toMatch(/^history-days +7 +route +30 *$/m)
-  expect((await run('ts03', 'config ts add retention route 9d')).out).toBe(
+  expect((await run('ts01', 'show limits')).out).toMatch(/^history-days +7 +route +30 *$/m)
+  expect((await run('ts03', 'add retention route 9d')).out).toBe(
     'Set the history retention to 9 days for table route.\n',
   )
-  expect((await run('ts03', 'config ts add retention all 20GB')).out).toBe(
+  expect((await run('ts03', 'add retention all 20GB')).out).toBe(
     'Set the history retention to 20 GB cluster-wide.\n',
   )
-  expect((await run('ts03', 'config ts add retention all 9h')).err).toContain(
-    'a whole number of days or gigabytes',
-  )
-  expect((await run('ts02', 'config ts set limit past-days default route')).out).toBe(
+  expect((await run('ts03', 'add retention all 9h')).err).toContain('a whole number of days or gigabytes')
+  expect((await run('ts02', 'set limit history-days default route')).out).toBe(
     'Table route now uses the global limit history-days.\n',
   )
-  expect((await run('ts01', 'config ts set limit rows 7 route')).err).toContain(
+  expect((await run('ts01', 'set limit rows 7 route')).err).toContain(
     'Unknown table, or this limit cannot be set per table. Nothing was changed.',
   )
 })
 
 test('an agent over its rate limit reports the reason, is shown as limited, and resumes', async () => {
-  await run('ts01', 'config ts set limit changes 1')
+  await run('ts01', 'set limit changes 1')
   const sentence =
     'the servers are rejecting updates from this host: it exceeds the sustained per-host rate of 1 change per second'
   await until('the agent reports the limit', () => {
@@ -78,7 +74,7 @@ test('an agent over its rate limit reports the reason, is shown as limited, and 
   const metrics = async () => (await fetch(`http://${cluster.addresses[1]}:9003/metrics`)).text()
   await expect.poll(metrics).toMatch(/^netq_agents_limited\{limit="changes"\} [12]$/m)
   const since = Date.now()
-  await run('ts02', 'config ts set limit changes default')
+  await run('ts02', 'set limit changes default')
   await until(
     'the agent resumes',
     () => readAgentStatus().state === 'connected' && cluster.history.acknowledgedSince(since),

@@ -99,11 +99,11 @@ describe('netq config ts', () => {
     })
     for (const setting of [
       ['set', 'limit', 'rows', '100000'],
-      ['set', 'enrolment', 'token'],
+      ['set', 'enrollment', 'token'],
       ['add', 'api-token', 'x'],
       ['add', 'notifier', 'loglevel', 'debug'],
     ]) {
-      expect(await ts('ts01', ...setting)).toMatchObject({
+      expect(await cluster.netq('ts01', ...setting)).toMatchObject({
         out: '',
         err: 'The master is not accepting writes: no replica is connected. Nothing was changed. For details: netq config ts check\n',
         status: 2,

@@ -32,7 +32,7 @@ test('loses no acknowledged change or setting when all servers lose their unsync
     return /^\d+ [1-9]/.test(await rig.redis(first, 'HGET', keys.cluster, 'flushed'))
   })
 
-  expect((await cluster.netq('ts02', 'config', 'ts', 'add', 'api-token', 'last')).status).toBe(0)
+  expect((await cluster.netq('ts02', 'add', 'api-token', 'last')).status).toBe(0)
   for (const ip of rig.addresses) await rig.pause(ip, 'cts-auth')
   const stalledUntil = Date.now() + SYNC_STALL_MS
   await until('changes are acknowledged while nothing is synced', () =>
@@ -45,7 +45,7 @@ test('loses no acknowledged change or setting when all servers lose their unsync
   await Promise.all(cluster.servers.map((server) => server.start()))
   const master = rig.getServer(await rig.waitUntilHealthy())
   await rig.expectNothingLost(agents)
-  expect((await cluster.netq(master.name, 'config', 'ts', 'show', 'api-token')).out).toContain('last')
+  expect((await cluster.netq(master.name, 'show', 'api-token')).out).toContain('last')
   await control.quiet()
   expect((await control.check(master)).lost).toBeGreaterThan(0)
   await until('the agent has emptied its spool', () => {

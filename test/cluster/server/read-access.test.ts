@@ -29,7 +29,7 @@ afterAll(async () => {
   await cluster.end()
 })
 
-const ts = (line: string, on = 'ts02') => cluster.netq(on, 'config', 'ts', ...line.split(' '))
+const netq = (line: string, on = 'ts02') => cluster.netq(on, ...line.split(' '))
 
 /** Runs the real `netq` on the node. */
 function onNode(line: string, input = ''): Promise<{ status: number; out: string; err: string }> {
@@ -54,14 +54,14 @@ const readStatus = async (server: number) => (await queryAsStranger(server)).sta
 
 async function setReadAccess(mode: string, strangerStatus: number): Promise<void> {
   // The command fails while any server's report is late.
-  await expect.poll(() => ts(`set read-access ${mode}`)).toMatchObject({ status: 0 })
+  await expect.poll(() => netq(`set read-access ${mode}`)).toMatchObject({ status: 0 })
   for (const { name } of cluster.servers)
-    await expect.poll(async () => (await ts('show read-access', name)).out).toContain(`is ${mode}:`)
+    await expect.poll(async () => (await netq('show read-access', name)).out).toContain(`is ${mode}:`)
   expect(await readStatus(0)).toBe(strangerStatus)
 }
 
 async function listFindings(): Promise<string[]> {
-  const { status, out } = await ts('show security json')
+  const { status, out } = await netq('config ts show security json')
   expect(status).toBe(0)
   return JSON.parse(out).findings.map(
     (finding: Record<string, string>) => `${finding.status} ${finding.code}`,
@@ -78,8 +78,8 @@ async function restartAgentAs(hostname: string): Promise<void> {
 }
 
 test('a new cluster refuses anonymous queries, and says what to run', async () => {
-  expect((await ts('show server config')).out).toContain('\nRead access is enrolled: ')
-  expect(JSON.parse((await ts('show server config json')).out).readAccess).toBe('enrolled')
+  expect((await netq('config ts show server config')).out).toContain('\nRead access is enrolled: ')
+  expect(JSON.parse((await netq('config ts show server config json')).out).readAccess).toBe('enrolled')
   const { body, headers } = await queryAsStranger(0)
   expect(body).toContain(`${stranger} is not recognized as an enrolled node`)
   expect(headers['www-authenticate']).toBe('Bearer realm="netq"')
@@ -118,14 +118,14 @@ test('with token, a node needs a token, and its scope applies', async () => {
   expect(await onNode('config add api-token', 'password\n')).toMatchObject({ status: 1 })
   expect(existsSync(node.nodeApiToken)).toBe(false)
 
-  const { out: token } = await ts('add api-token nodes scope show')
+  const { out: token } = await netq('add api-token nodes scope show')
   expect(await onNode('config add api-token', token)).toMatchObject({ status: 0 })
   expect(statSync(node.nodeApiToken).mode & 0o027).toBe(0)
   expect(await onNode('show agents')).toMatchObject({ status: 0 })
   expect(await onNode('check bgp')).toMatchObject({ status: 3, err: expect.stringContaining('scope check') })
   expect(await listFindings()).toContain('weak tokens-without-expiry')
 
-  await ts('del api-token nodes')
+  await netq('del api-token nodes')
   await expect
     .poll(async () => (await onNode('show agents')).err)
     .toMatch(/^Unknown API token\..* sudo netq config del api-token/)
@@ -133,13 +133,13 @@ test('with token, a node needs a token, and its scope applies', async () => {
 })
 
 test('a restore warns if the backup had stricter read access or enrollment', async () => {
-  await ts('set enrollment approve')
-  await expect.poll(async () => (await ts('show security')).out).not.toContain('set enrollment')
-  expect(await ts('backup')).toMatchObject({ status: 0 })
-  await ts('set enrollment open')
+  await netq('set enrollment approve')
+  await expect.poll(async () => (await netq('config ts show security')).out).not.toContain('set enrollment')
+  expect(await netq('config ts backup')).toMatchObject({ status: 0 })
+  await netq('set enrollment open')
   await setReadAccess('enrolled', 401)
-  const [{ file }] = JSON.parse((await ts('show backups json')).out).backups
-  const { out } = await ts(`restore ${file}`)
+  const [{ file }] = JSON.parse((await netq('config ts show backups json')).out).backups
+  const { out } = await netq(`config ts restore ${file}`)
   expect(out).toContain('Warning: read access was token when the backup was made. It is enrolled here')
   expect(out).toContain('Warning: the enrollment mode was approve when the backup was made. It is open here')
 })
@@ -153,14 +153,16 @@ test('the security report lists each weak setting, and changes no exit status', 
       ),
     ),
   )
-  expect((await ts('show security')).out).toContain('run SQL.\n  Fix: netq set read-access enrolled\n')
-  await expect.poll(() => ts('check')).toMatchObject({ status: 0 })
+  expect((await netq('config ts show security')).out).toContain(
+    'run SQL.\n  Fix: netq set read-access enrolled\n',
+  )
+  await expect.poll(() => netq('config ts check')).toMatchObject({ status: 0 })
 })
 
 test('harden changes nothing while a server cannot be reached, and says what is unknown', async () => {
   const { services, address } = cluster.getServer('ts03')
   await services.stop('cts-auth')
-  const { status, out } = await ts('harden yes')
+  const { status, out } = await netq('config ts harden yes')
   expect(status).toBe(1)
   expect(out).toContain(`Unknown: ${address} cannot list its anonymous readers`)
   expect(await listFindings()).toEqual(
@@ -181,13 +183,13 @@ test('harden first lists who would be locked out, and then locks out only those'
   const readPlan = async (line: string, status: number) => {
     let plan = ''
     await until(`${line} prints a plan`, async () => {
-      const result = await ts(line)
+      const result = await netq(line)
       plan = result.out
       return result.status === status && !plan.includes('Cannot ')
     })
     return plan
   }
-  const plan = await readPlan('harden dry-run', 0)
+  const plan = await readPlan('config ts harden dry-run', 0)
   expect(plan.match(/^Plan: .*/gm)).toHaveLength(3)
   expect(plan).toContain('Left out: set store-access enrolled, because the agent of switch cannot log in.')
   expect(plan.match(/^Locked out: .*/gm)).toEqual([
@@ -198,21 +200,21 @@ test('harden first lists who would be locked out, and then locks out only those'
   clearTextClient.disconnect()
 
   // An interrupted run leaves such a partly hardened state. An unconfirmed run changes nothing.
-  await ts('set enrollment approve')
-  expect(await readPlan('harden', 1)).toContain('Plan: set read-access enrolled (now open).')
+  await netq('set enrollment approve')
+  expect(await readPlan('config ts harden', 1)).toContain('Plan: set read-access enrolled (now open).')
   expect(await readStatus(0)).toBe(200)
-  expect((await readPlan('harden yes', 0)).match(/^ {2}set .*/gm)).toEqual([
+  expect((await readPlan('config ts harden yes', 0)).match(/^ {2}set .*/gm)).toEqual([
     '  set read-access enrolled',
     '  set clear-text refused',
   ])
-  await expect.poll(() => ts('revoke agent switch')).toMatchObject({ status: 0 })
-  await expect.poll(() => readPlan('harden yes', 0)).toContain('  set store-access enrolled\n')
+  await expect.poll(() => netq('revoke agent switch')).toMatchObject({ status: 0 })
+  await expect.poll(() => readPlan('config ts harden yes', 0)).toContain('  set store-access enrolled\n')
   await expect
     .poll(listFindings)
     .toSatisfy((codes: string[]) => !/open-|clear-text|unknown/.test(codes.join()))
   expect(await readStatus(0)).toBe(401)
   expect(await onNode('show agents')).toMatchObject({ status: 0 })
-  expect(await readPlan('harden', 0)).toContain('already restricted. Nothing was changed.')
+  expect(await readPlan('config ts harden', 0)).toContain('already restricted. Nothing was changed.')
 })
 
 test('a node keeps its access when it rotates its secret', async () => {

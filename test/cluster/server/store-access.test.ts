@@ -33,12 +33,12 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const ts = (line: string, on = 'ts02') => cluster.netq(on, 'config', 'ts', ...line.split(' '))
+const netq = (line: string, on = 'ts02') => cluster.netq(on, ...line.split(' '))
 /** A command that polls the cluster fails while any server's report is late. */
 async function succeed(line: string): Promise<string> {
   let out = ''
   await until(`${line} succeeds`, async () => {
-    const result = await ts(line)
+    const result = await netq(line)
     out = result.out
     if (result.status !== 0) throw new Error(result.out + result.err)
     return true
@@ -94,19 +94,19 @@ test('harden leaves the store open for an older agent, and closes it without los
   const older = await connect({ host: (await cluster.master()).address, port: REDIS_PORT })
   await older.call('FCALL', 'netq_hello', 0, 'old01', 'a', 'b', Date.now(), 's'.repeat(43))
   older.disconnect()
-  await expect.poll(async () => (await ts('show store-access')).out).toContain('without a login: old01\n')
+  await expect.poll(async () => (await netq('show store-access')).out).toContain('without a login: old01\n')
   await expect
-    .poll(async () => (await ts('set store-access enrolled')).err)
+    .poll(async () => (await netq('set store-access enrolled')).err)
     .toContain('would stop reporting: old01.')
-  const partly = await succeed('harden yes')
+  const partly = await succeed('config ts harden yes')
   expect(partly).toContain('because the agent of old01 cannot log in')
   expect(partly).toContain('Store access is STILL OPEN')
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-  expect((await ts('show security')).out).toContain('WEAK: Store access is open.')
+  expect((await netq('config ts show security')).out).toContain('WEAK: Store access is open.')
 
   await succeed('revoke agent old01')
-  await expect.poll(async () => (await ts('show store-access')).out).not.toContain('old01')
-  expect(await succeed('harden yes')).toMatch(/ {2}set store-access enrolled\nHardened\.[^\n]*\n$/)
+  await expect.poll(async () => (await netq('show store-access')).out).not.toContain('old01')
+  expect(await succeed('config ts harden yes')).toMatch(/ {2}set store-access enrolled\nHardened\.[^\n]*\n$/)
   for (const server of members)
     await until(`${server.name} refuses anonymous reads`, async () => {
       const redis = await dial(server)
@@ -115,8 +115,8 @@ test('harden leaves the store open for an older agent, and closes it without los
       return String(reply).includes('NOPERM')
     })
   await cluster.load()
-  await expect.poll(async () => (await ts('show security')).out).not.toContain('Store access')
-  await expect.poll(async () => (await ts('show store-access')).out).not.toContain('NOT CONFIRMED')
+  await expect.poll(async () => (await netq('config ts show security')).out).not.toContain('Store access')
+  await expect.poll(async () => (await netq('show store-access')).out).not.toContain('NOT CONFIRMED')
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })
 
@@ -166,7 +166,7 @@ test('revoking cuts off a reporting agent, and its token does not bring it back 
   const node = startNode('leaf02', getRoot('leaf01'))
   await node.is('connected')
   const secret = readSecret(node.paths)
-  expect((await ts('revoke agent nosuch')).err).toContain(
+  expect((await netq('revoke agent nosuch')).err).toContain(
     'No agent has the hostname nosuch. Nothing was changed.',
   )
   expect(await succeed('revoke agent Leaf02')).toContain('Revoked the agent of leaf02.')
@@ -191,7 +191,7 @@ test('agents log in again after a failover and a restore', async () => {
   await cluster.load()
   const survivor = members.find((server) => server !== master)!
   await expect
-    .poll(async () => (await ts('show store-access', survivor.name)).out)
+    .poll(async () => (await netq('show store-access', survivor.name)).out)
     .toContain(`NOT CONFIRMED on ${master.address}.`)
   await master.start()
   await master.ensureNetqd()
@@ -202,8 +202,8 @@ test('agents log in again after a failover and a restore', async () => {
   const readSession = async () =>
     callAsAdmin(await cluster.master(), 'redis', 'HGET', getKeys().agent('cumulus'), 'session')
   const session = await readSession()
-  await succeed('backup')
-  await succeed(`restore ${listBackups(members[1]!.paths)[0]!.name} yes`)
+  await succeed('config ts backup')
+  await succeed(`config ts restore ${listBackups(members[1]!.paths)[0]!.name} yes`)
   await expect.poll(readSession).not.toBe(session)
 })
 
@@ -225,7 +225,7 @@ test('a replaced server can neither read nor write, with its whole disk and an o
   const secrets = readSecrets(former.paths)!
   const ownSecret = readSecret(former.paths)
   await expect.poll(() => callAsAdmin(former, 'redis', 'HVALS', keys.serverAgents)).toHaveLength(1)
-  await expect.poll(() => ts('backup', 'ts03')).toMatchObject({ status: 0 })
+  await expect.poll(() => netq('config ts backup', 'ts03')).toMatchObject({ status: 0 })
   // What the backup holds, in case it is compressed.
   const owners = (await callAsAdmin(former, 'redis', 'HVALS', keys.owners)) as string[]
   const logins = (await callAsAdmin(former, 'redis', 'HVALS', keys.logins)) as string[]
@@ -309,7 +309,7 @@ test("a server's agent is locked out while HA is off, and returns with its serve
   await expect.poll(readRecords).toHaveLength(1)
   const { owners } = buildStoreKeys(readSecrets(master.paths)!.prefix)
   const readOwner = () => callAsAdmin(master, 'redis', 'HGET', owners, 'own')
-  await expect.poll(() => ts('del server yes', master.name)).toMatchObject({ status: 0 })
+  await expect.poll(() => netq('config ts del server yes', master.name)).toMatchObject({ status: 0 })
   await expect.poll(readOwner).toBe('revoked')
   const order = [master, ...members.filter((server) => server !== master)]
   const addresses = order.map(({ address }) => address)

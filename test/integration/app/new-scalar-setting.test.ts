@@ -80,18 +80,18 @@ async function netq(line: string) {
 }
 
 it('one declaration gives a setting its commands, routes, access rule, audit entries and storage', async () => {
-  const show = async () => (await netq('config ts show night-mode')).output
+  const show = async () => (await netq('show night-mode')).output
   await until(
     'a new store has the initial value',
     async () => (await show()) === 'The night-mode setting is dim.\n',
   )
   expect((await netq('help night-mode')).output).toContain('netq set night-mode (dim|dark|off) [json]')
-  expect(await netq('config ts set night-mode dark')).toEqual({
+  expect(await netq('set night-mode dark')).toEqual({
     status: 0,
     output: 'The night-mode setting is now dark.\n',
   })
 
-  expect((await netq('config ts set night-mode bright')).status).toBe(3)
+  expect((await netq('set night-mode bright')).status).toBe(3)
   const set = (socket: string, mode: string) => callDaemon(socket, '/v1/night-mode/set', { mode })
   await expect(set(paths.ctsAdminSocket, 'bright')).rejects.toThrow(
     'must be one of: dim, dark, off. Nothing was changed.',
@@ -107,7 +107,7 @@ it('one declaration gives a setting its commands, routes, access rule, audit ent
   onTestFinished(() => redis.disconnect())
   const keys = buildStoreKeys(secrets.prefix)
   expect(await redis.hget(keys.cluster, 'night-mode')).toBe('dark')
-  const action = 'netq config ts set night-mode'
+  const action = 'netq set night-mode'
   await expect
     .poll(async () => (await readAuditLog({ redis, keys }, 0, () => true)).entries)
     .toEqual(

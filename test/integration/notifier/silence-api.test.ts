@@ -85,7 +85,7 @@ async function isSilenced(hostname: string, time = Date.now(), port = 'swp1'): P
   return findSilence(event, await readNotifierSettings(store)) !== undefined
 }
 
-const ADD = 'config ts add notifier'
+const ADD = 'add notifier'
 const START = '2099-01-15T22:00:00Z'
 
 test('a wildcard silences the nodes that it names, until the same pattern ends it', async () => {
@@ -172,7 +172,7 @@ test.each([
 test('a rule in netq.yml that cannot match loads with a warning, and blocks no command', async () => {
   writeFileSync(paths.netqConfig, 'notifier-filters:\n- {name: a, rule: {type: BGP, hostname: exit01}}\n')
   expect(await netq('silence leaf01 for 1h')).toMatch(/^Silenced leaf01 until/)
-  const overview = await netq('config ts show notifier')
+  const overview = await netq('show channels')
   expect(overview).toContain("line 2: no event has the type BGP. Write 'BgpSession'")
   expect(overview).toContain('no node matches the rule hostname exit01')
 })

@@ -176,7 +176,7 @@ export class FakeNetwork {
     this.baseline = new Map([...new Map([...this.baseline, ...edit.rows])].filter(([, text]) => text !== ''))
   }
 
-  /** As `netq config ts learn baseline`. */
+  /** As `netq learn baseline`. */
   async learn(): Promise<this> {
     await this.editBaseline({ learn: true })
     return this

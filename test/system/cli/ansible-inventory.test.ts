@@ -24,7 +24,7 @@ function importInventory(files: Record<string, string>, { options = [] as string
   const env = { PATH: process.env.PATH, HOME: root, LC_ALL: 'C.UTF-8' }
   const output = execFileSync('ansible-inventory', args, { cwd: root, env, stdio: 'pipe' })
   writeFileSync(join(root, 'output.json'), output)
-  return store.netq(`config ts import labels ${join(root, 'output.json')}${map && ` map ${map}`}`)
+  return store.netq(`import labels ${join(root, 'output.json')}${map && ` map ${map}`}`)
 }
 
 async function readLabels(): Promise<string[]> {

@@ -84,13 +84,13 @@ describe('completion candidates', () => {
       ['config', 'json', '10.0.0.5', '10.0.0.6'],
     ],
     [
-      ['config', 'ts', 'notifier', 'test', ''],
+      ['test', 'channel', ''],
       ['ops', 'pd'],
     ],
-    [['config', 'ts', 'del', 'notifier', 'slack', ''], ['ops']],
-    [['config', 'ts', 'del', 'notifier', 'filter', 'l'], ['leaf drop']],
+    [['del', 'notifier', 'slack', ''], ['ops']],
+    [['del', 'notifier', 'filter', 'l'], ['leaf drop']],
     [['config', 'ts', 'restore', ''], nameLists.backups],
-    [['config', 'ts', 'add', 'notifier', 'filter', 'f', 'rule', 'h'], ['hostname']],
+    [['add', 'filter', 'f', 'rule', 'h'], ['hostname']],
     [['config', 'ts', 'notifier', 'explain', 'severity', 'W'], ['WARNING']],
     [['show', 'bgp', 'around', 'b'], ['before-upgrade']],
     [['--h'], ['--help']],
@@ -137,9 +137,9 @@ describe('the generated completion scripts', () => {
     const replies = (words: string, ...split: readonly string[]) =>
       shell(['bash', '-c', line(words, ...split)])
     expect(await replies('netq leaf01 show interfaces swp')).toBe('swp1\nswp2\n')
-    expect(
-      await replies('netq config ts del notifier filter ', 'netq config ts del notifier filter ""'),
-    ).toBe('leaf\\ drop\ndefault\n')
+    expect(await replies('netq del notifier filter ', 'netq del notifier filter ""')).toBe(
+      'leaf\\ drop\ndefault\n',
+    )
     const name = 'netq show bgp fe80::2'
     expect(await replies(name, 'netq show bgp fe80 :: 2')).toBe('2f\n22\n')
     expect(await replies(`${name}2 js`, 'netq show bgp fe80 :: 22 js')).toBe('json\n')

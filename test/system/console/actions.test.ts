@@ -101,7 +101,7 @@ it('shows a preview and asks for confirmation before an irreversible action', as
     .getByText(/^Added suppression ntp-leaf01: check ntp ignores these failures until /)
     .waitFor()
   await page.getByRole('heading', { name: 'Suppressed failures' }).waitFor()
-  const { output } = await postCommand(page, ['config', 'ts', 'show', 'suppression'])
+  const { output } = await postCommand(page, ['show', 'suppression'])
   expect(JSON.stringify(output)).toContain(`root on ${server.address}`)
 
   await goToPage(page, 'Cluster')
@@ -188,10 +188,10 @@ it('has a terminal that runs only netq commands, with completion', async () => {
   await line.fill('config ts step')
   await line.press('Tab')
   await until('the word is complete', async () => (await line.inputValue()) === 'config ts step-down ')
-  await line.fill('config ts show s')
+  await line.fill('show s')
   await line.press('Tab')
   await page.getByRole('button', { name: 'suppression' }).click()
-  expect(await line.inputValue()).toBe('config ts show suppression ')
+  expect(await line.inputValue()).toBe('show suppression ')
   await line.press('ArrowUp')
   expect(await line.inputValue()).toBe('netq config ts show server')
   expect(errors).toEqual([])
@@ -215,9 +215,7 @@ it('silences a host and tests a channel', async () => {
   await master.services.start('netq-notifier')
   const { page, errors } = await consoles.openLoggedIn(master)
   expect(await runAction(page, 'Silence a host', { Host: 'leaf07' })).toMatch(/\bDone$/)
-  expect((await consoles.cluster.netq(master.name, 'config', 'ts', 'show', 'notifier')).out).toContain(
-    'leaf07',
-  )
+  expect((await consoles.cluster.netq(master.name, 'show', 'channels')).out).toContain('leaf07')
   expect(await runAction(page, 'Test a channel', { Channel: 'nowhere' })).toMatch(/Failed$/)
   expect(await runAction(page, 'Test a channel', { Channel: 'syslog' })).toMatch(/\bDone$/)
   expect(errors).toEqual([])

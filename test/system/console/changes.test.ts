@@ -32,8 +32,7 @@ beforeEach(async () => {
 
 it('runs a change through the REST API, and shows its report in the console', async () => {
   const server = consoles.cluster.getServer('ts02')
-  const addToken = async (words: string) =>
-    (await netq('ts02', `config ts add api-token ${words}`)).out.trim()
+  const addToken = async (words: string) => (await netq('ts02', `add api-token ${words}`)).out.trim()
   const reader = await addToken('reader')
   const bot = await addToken('bot scope change')
   const send = async (method: string, path: string, request?: object, token = bot) => {

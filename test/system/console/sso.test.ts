@@ -52,7 +52,7 @@ async function setSso(input: string, clientId: string, ...options: string[]): Pr
   const master = await cluster.master()
   const { paths } = cluster.servers.find((server) => server !== master)
   const words = [
-    ...['config', 'ts', 'set', 'sso', provider.issuer, 'client-id', clientId, 'scopes', 'openid'],
+    ...['set', 'sso', provider.issuer, 'client-id', clientId, 'scopes', 'openid'],
     ...['administrators', 'net-admins', 'operators', 'cn=a\\,dc=b,noc', 'readers', 'staff'],
     ...['url', toConsoleUrl(balancer), ...options],
   ]
@@ -114,8 +114,7 @@ it('checks the provider, replicates the setting, and never shows the secret', as
   for (const server of [balancer, ...cluster.servers])
     expect(printed).toContain(`${toConsoleUrl(server)}/sso/callback`)
   for (const { name, paths } of cluster.servers) {
-    const show = async (...words: string[]) =>
-      (await cluster.netq(name, 'config', 'ts', 'show', 'sso', ...words)).out
+    const show = async (...words: string[]) => (await cluster.netq(name, 'show', 'sso', ...words)).out
     await until('it is replicated', async () => (await show()).includes('Operators: cn=a\\,dc=b, noc\n'))
     expect(
       printed + (await show()) + (await show('json')) + readFileSync(paths.logs['cts-auth']),
@@ -214,9 +213,7 @@ it('logs in behind a load balancer, and keeps the role when the master that did 
   const other = (await openWithSso(first, 'otto')).page
   await waitForConsole(other)
   await until('the administrator has changed a setting', async () => {
-    expect(await runInTerminal(page, 'config', 'ts', 'add', 'api-token', `t${Date.now()}`)).toContain(
-      '{"exit":0}',
-    )
+    expect(await runInTerminal(page, 'add', 'api-token', `t${Date.now()}`)).toContain('{"exit":0}')
     return true
   })
   await expectAuditEntries(second, { user: 'sso:ada', server: second.address, result: 'succeeded' })
@@ -229,7 +226,7 @@ it('says that the provider is down, and still accepts passwords', async () => {
   await startSso(page)
   await page.getByText(/^Single sign-on failed: the identity provider .* cannot be reached/).waitFor()
   const local = (await consoles.openLoggedIn(server)).page
-  expect(await runInTerminal(local, 'config', 'ts', 'del', 'sso')).toContain('Single sign-on is off')
+  expect(await runInTerminal(local, 'del', 'sso')).toContain('Single sign-on is off')
   await until('the login page no longer offers it', async () => {
     expect(await (await page.request.get('/console/login')).json()).toEqual({ sso: false })
     return true

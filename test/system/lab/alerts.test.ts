@@ -40,7 +40,7 @@ function defineTests() {
   beforeAll(async () => {
     server.extras = ['netq-history', 'netq-notifier']
     await watched.start(() => until('probes are on', () => turnProbesOn(netq).then(() => true)))
-    await netq('config', 'ts', 'set', 'flow-learning', 'on')
+    await netq('set', 'flow-learning', 'on')
     await startDatabase(fabric)
     await prepareOutageRunner(fabric, netq)
     await runner.waitUntilQuiet()

@@ -73,7 +73,7 @@ test('without root, the printed steps of --ha kill the master, bring it back, an
   await expectDocumentedOutput(demo, steps)
   const { servers } = await read('--on ts01 config ts show server')
   expect(servers).toMatchObject([{ role: 'replica', status: 'ok' }, { status: 'ok' }, { status: 'ok' }])
-  expect((await demo.type('bin/netq --on ts01 config ts show snapshot')).out).toMatch(/^before .*\nafter /m)
+  expect((await demo.type('bin/netq --on ts01 show snapshot')).out).toMatch(/^before .*\nafter /m)
   const { agents } = await read('--on ts01 show agents')
   expect(agents).toMatchObject(Array(12).fill({ status: 'Fresh' }))
   expect(agents).toContainEqual(expect.objectContaining({ hostname: hostname() }))

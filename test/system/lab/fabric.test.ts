@@ -137,7 +137,7 @@ function defineTests() {
     const against = async (cables: FabricNetwork['topology']['cables']) => {
       const edges = cables.map((ends) => ends.map(({ node, port }) => `"${node}":"${port}"`).join(' -- '))
       writeFileSync(file, `graph {\n${edges.join('\n')}\n}\n`)
-      expect(await netq('config', 'ts', 'add', 'blueprint', file)).toMatchObject({ status: 0 })
+      expect(await netq('add', 'blueprint', file)).toMatchObject({ status: 0 })
       const { out, status } = await netq('check', 'topology')
       return { status, failed: out.match(/ miscabled: connected to /g)?.length ?? 0, out }
     }

@@ -76,9 +76,7 @@ beforeAll(async () => {
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   master = await cluster.master()
-  token = (
-    await cluster.netq('ts01', ...'config ts add api-token prometheus scope metrics'.split(' '))
-  ).out.trim()
+  token = (await cluster.netq('ts01', ...'add api-token prometheus scope metrics'.split(' '))).out.trim()
   const args = [`--config.file=${writeConfig()}`, `--storage.tsdb.path=${join(cluster.folder, 'tsdb')}`]
   prometheus = spawn('prometheus', [...args, `--web.listen-address=${master.address}:9090`], {
     stdio: 'ignore',

@@ -67,8 +67,7 @@ afterAll(() =>
 )
 
 const netq = (line: string, on = 'ts01', cluster = london) => cluster.netq(on, ...line.split(' '))
-const configure = (line: string, token: string) =>
-  runWithSecret(london, token, 'config', 'ts', ...line.split(' '))
+const configure = (line: string, token: string) => runWithSecret(london, token, ...line.split(' '))
 
 /** Polls, because a starved server is reported as not answering. */
 async function waitFor(line: string, status: number, pattern: RegExp, on = 'ts01', cluster = london) {
@@ -92,7 +91,7 @@ test('a site is added only with its own fingerprints and a token that it accepts
   const added = await addSite(london, 'paris', paris, tokens.paris)
   for (const pin of parisPins) expect(added).toContain(pin)
   await addSite(paris, 'london', london, await createToken(london, 'paris'))
-  await expectSuccess(netq('config ts add site london local'))
+  await expectSuccess(netq('add site london local'))
 
   const add = `add site oslo server ${oslo.addresses}`
   const refusals = [
@@ -113,10 +112,10 @@ test('a site is added only with its own fingerprints and a token that it accepts
   }
   await expectSuccess(configure(`${add} fingerprint ${osloPins}`, tokens.oslo))
 
-  const listing = await waitFor('config ts show site', 0, /\nlondon +this cluster.*\noslo .*\nparis /, 'ts02')
+  const listing = await waitFor('show site', 0, /\nlondon +this cluster.*\noslo .*\nparis /, 'ts02')
   const audit = await waitFor('show audit json', 0, /add site/)
   const logs = london.servers.flatMap(({ paths }) => [paths.logs['cts-auth'], paths.logs.netqd])
-  const json = await netq('config ts show site json')
+  const json = await netq('show site json')
   for (const shown of [listing.out, audit.out, json.out, ...logs.map((log) => readFileSync(log, 'utf8'))])
     for (const token of Object.values(tokens)) expect(shown).not.toContain(token)
 })
@@ -163,7 +162,7 @@ test('a client gains nothing through the sites that it could not ask here', asyn
 })
 
 test('a deleted token makes the site unknown until it is replaced', async () => {
-  await expectSuccess(netq('config ts del api-token london', 'ts01', oslo))
+  await expectSuccess(netq('del api-token london', 'ts01', oslo))
   await waitFor('check agents --site all', 2, /oslo +unknown: it refused the token/)
   const token = await createToken(oslo, 'london')
   await until('the token is replaced', async () => (await configure('set site oslo', token)).status === 0)
@@ -175,7 +174,7 @@ test('a failover is followed, and a site that is cut off makes the result unknow
   for (const address of [master.address, ...oslo.addresses]) network.silence(address)
   const survivor = paris.servers.find((server) => server !== master)!
   await until('paris has a new master', async () => {
-    const { status } = await netq('config ts add snapshot written', survivor.name, paris)
+    const { status } = await netq('add snapshot written', survivor.name, paris)
     return status === 0
   })
   const { err } = await waitFor(

@@ -70,30 +70,30 @@ describe('on a telemetry server, a user outside the netq group', () => {
       status: 1,
       out: 'netq-notifier is not running.\n',
     })
-    expect(await netq(nobody, 'config', 'ts', 'show', 'notifier')).toMatchObject({ status: 0 })
-    expect(await netq(nobody, 'config', 'ts', 'show', 'api-token', 'json')).toMatchObject({ status: 0 })
-    expect(await netq(nobody, 'config', 'ts', 'show', 'notifier', 'json')).toMatchObject({ status: 0 })
+    expect(await netq(nobody, 'show', 'channels')).toMatchObject({ status: 0 })
+    expect(await netq(nobody, 'show', 'api-token', 'json')).toMatchObject({ status: 0 })
+    expect(await netq(nobody, 'show', 'channels', 'json')).toMatchObject({ status: 0 })
   })
 
   it.each([
-    [addServers, 'add server'],
-    [[...addServers, 'dry-run'], 'add server'],
-    [['config', 'ts', 'del', 'server', 'yes'], 'del server'],
-    [['config', 'ts', 'reset-cluster', 'yes'], 'reset-cluster'],
-    [['config', 'ts', 'step-down'], 'step-down'],
-    [['config', 'ts', 'add', 'api-token', 'mine'], 'add api-token'],
-    [['config', 'ts', 'del', 'api-token', 'theirs'], 'del api-token'],
-    [['config', 'ts', 'add', 'moment', 'mine'], 'add snapshot'],
-    [['config', 'ts', 'stop', 'notifier'], 'start|stop|restart notifier'],
+    [addServers, 'config ts add server'],
+    [[...addServers, 'dry-run'], 'config ts add server'],
+    [['config', 'ts', 'del', 'server', 'yes'], 'config ts del server'],
+    [['config', 'ts', 'reset-cluster', 'yes'], 'config ts reset-cluster'],
+    [['config', 'ts', 'config ts step-down'], 'step-down'],
+    [['add', 'api-token', 'mine'], 'add api-token'],
+    [['del', 'api-token', 'theirs'], 'del api-token'],
+    [['add', 'snapshot', 'mine'], 'add snapshot'],
+    [['config', 'ts', 'stop', 'notifier'], 'config ts start|stop|restart notifier'],
   ])('may not change anything: %j', async (argv, command) => {
     needsUsers(nobody, program, process.execPath)
     const groups = command === 'add snapshot' ? 'netq or netq-operator' : 'netq'
     expect(await netq(nobody, ...argv)).toEqual({
       status: 1,
       out: '',
-      err: `netq config ts ${command} requires root or membership in the ${groups} group; run it again with sudo. Nothing was changed.\n`,
+      err: `netq ${command} requires root or membership in the ${groups} group; run it again with sudo. Nothing was changed.\n`,
     })
-    const line = `WARNING: denied netq config ts ${command} to uid ${nobody.uid} (pid `
+    const line = `WARNING: denied netq ${command} to uid ${nobody.uid} (pid `
     await until('it is logged', () => ctsAuth.log.includes(line))
     expect(existsSync(paths.clusterState)).toBe(false)
   })
@@ -168,11 +168,11 @@ describe('on a node, a non-root user', () => {
 
 it('a member of netq-operator can silence and take snapshots, but not change a setting', async () => {
   needsUsers(operator, program, process.execPath)
-  const snapshot = ['config', 'ts', 'add', 'snapshot', 'before-work']
+  const snapshot = ['add', 'snapshot', 'before-work']
   expect((await netq(nobody, ...snapshot)).err).toContain('membership in the netq or netq-operator group')
   await until('the operator has added it', async () => (await netq(operator, ...snapshot)).status === 0)
   expect(await netq(operator, 'silence', 'leaf*', 'for', '1h')).toMatchObject({ status: 0 })
-  expect(await netq(operator, 'config', 'ts', 'add', 'api-token', 'mine')).toMatchObject({
+  expect(await netq(operator, 'add', 'api-token', 'mine')).toMatchObject({
     status: 1,
     err: expect.stringContaining('requires root or membership in the netq group'),
   })

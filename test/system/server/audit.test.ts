@@ -37,7 +37,7 @@ const waitForMessage = (input: string, text: string) =>
     rsyslog.read().some((message) => message.input === input && message.text.includes(text)),
   )
 const forward = (protocol: keyof typeof RSYSLOG_PORTS, ...options: string[]) =>
-  ts(
+  cluster.netq(
     'ts02',
     'set',
     'audit-syslog',
@@ -50,18 +50,20 @@ const forward = (protocol: keyof typeof RSYSLOG_PORTS, ...options: string[]) =>
   )
 const waitForStatus = (pattern: RegExp) =>
   until(`the forwarding status matches ${pattern}`, async () => {
-    expect((await ts('ts03', 'show', 'audit-syslog')).out).toMatch(pattern)
+    expect((await cluster.netq('ts03', 'show', 'audit-syslog')).out).toMatch(pattern)
     return true
   })
 
 it('shows a change on every server, with its caller, masked arguments and result', async () => {
   const webhook = 'https://hooks.example.invalid/services/T0PSECRET'
-  expect(await ts('ts02', 'add', 'notifier', 'slack', 'ops', 'webhook', webhook)).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', 'add', 'channel', 'slack', 'ops', 'webhook', webhook)).toMatchObject({
+    status: 0,
+  })
   // The next test takes the absence of `ops` from this file as proof that the deletion has been synchronized.
   const { netqConfig } = cluster.getServer('ts03').paths
   await until('the file has the integration', () => readFileSync(netqConfig, 'utf8').includes('ops'))
-  expect(await ts('ts02', 'del', 'notifier', 'slack', 'ops')).toMatchObject({ status: 0 })
-  expect(await ts('ts03', 'del', 'snapshot', 'missing')).toMatchObject({ status: 1 })
+  expect(await cluster.netq('ts02', 'del', 'notifier', 'slack', 'ops')).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts03', 'del', 'snapshot', 'missing')).toMatchObject({ status: 1 })
   expect(await ts('ts03', 'restore', 'missing', 'yes')).toMatchObject({ status: 1 })
   expect(await ts('ts01', 'add', 'server', ...cluster.addresses.toReversed(), 'dry-run')).toMatchObject({
     status: 0,
@@ -71,12 +73,12 @@ it('shows a change on every server, with its caller, masked arguments and result
   const entries = await showAudit('ts01')
   expect(entries).toMatchObject([
     { server: third, action: 'netq config ts restore', result: 'failed', code: expect.any(String) },
-    { server: third, action: 'netq config ts del snapshot', result: 'failed', code: 'no-moment' },
-    { server: second, action: 'netq config ts del notifier', result: 'succeeded' },
+    { server: third, action: 'netq del snapshot', result: 'failed', code: 'no-moment' },
+    { server: second, action: 'netq del notifier', result: 'succeeded' },
     {
       server: second,
       user: expect.any(String),
-      action: 'netq config ts add notifier',
+      action: 'netq add notifier',
       result: 'succeeded',
       arguments: { type: 'slack', name: 'ops', 'keys.webhook': '(hidden)' },
     },
@@ -90,7 +92,7 @@ it('shows a change on every server, with its caller, masked arguments and result
     return true
   })
   const { out } = await cluster.netq('ts03', 'show', 'audit')
-  expect(out).toMatch(/failed \(no-moment\) +netq config ts del snapshot name=missing\n/)
+  expect(out).toMatch(/failed \(no-moment\) +netq del snapshot name=missing\n/)
   expect(out + JSON.stringify(entries)).not.toContain('T0PSECRET')
   expect((await cluster.netq('ts03', 'show', 'audit', 'user', 'nobody')).out).toBe(
     'No matching audit records found\n',
@@ -107,7 +109,7 @@ it('records an edit of the notifier settings in netq.yml', async () => {
 it('serves the audit log on port 9002 only to a token with the scope audit', async () => {
   const { address } = cluster.getServer('ts01')
   const createToken = async (...words: string[]) =>
-    (await ts('ts01', 'add', 'api-token', ...words)).out.trim()
+    (await cluster.netq('ts01', 'add', 'api-token', ...words)).out.trim()
   const ordinary = await createToken('ordinary')
   const auditor = await createToken('auditor', 'scope', 'audit')
   await until(
@@ -126,7 +128,7 @@ it('serves the audit log on port 9002 only to a token with the scope audit', asy
 it('forwards the audit log to rsyslog over UDP, TCP and TLS, and verifies the certificate', async () => {
   expect(await forward('udp')).toMatchObject({ status: 0 })
   // Forwarding starts with the oldest entry.
-  await waitForMessage('udp', 'netq config ts del snapshot name=missing: failed (no-moment)')
+  await waitForMessage('udp', 'netq del snapshot name=missing: failed (no-moment)')
   expect(rsyslog.read().find(({ text }) => text.endsWith('(no-moment)'))).toMatchObject({
     priority: '108',
     app: 'netq-audit',
@@ -153,7 +155,7 @@ it('forwards the audit log to rsyslog over UDP, TCP and TLS, and verifies the ce
 it('keeps the audit log through a restore, and records the restore', async () => {
   expect(await ts('ts01', 'backup')).toMatchObject({ status: 0 })
   const [{ file }] = JSON.parse((await ts('ts01', 'show', 'backups', 'json')).out).backups
-  await ts('ts01', 'add', 'snapshot', 'after-backup')
+  await cluster.netq('ts01', 'add', 'snapshot', 'after-backup')
   const before = await showAudit('ts01')
   expect(await ts('ts01', 'restore', file, 'yes')).toMatchObject({ status: 0 })
   await waitForEntry('ts01', { action: 'netq config ts restore', result: 'succeeded' })
@@ -164,7 +166,7 @@ it('loses no entry when the master is killed, and shows the command that it was 
   await rsyslog.stop()
   const master = await cluster.master()
   const survivor = cluster.servers.find((server) => server !== master)!.name
-  await ts(master.name, 'add', 'snapshot', 'before-failover')
+  await cluster.netq(master.name, 'add', 'snapshot', 'before-failover')
   // This command waits for a server that does not exist.
   const absent = cluster.addresses[0]!.replace(/\d+$/, '9')
   const replacement = [master.address, cluster.getServer(survivor).address, absent]
@@ -174,7 +176,7 @@ it('loses no entry when the master is killed, and shows the command that it was 
   await master.kill()
   expect((await interrupted).status).toBe(2)
   // There is no master now, or a new one.
-  await ts(survivor, 'del', 'snapshot', 'during-failover')
+  await cluster.netq(survivor, 'del', 'snapshot', 'during-failover')
   await rsyslog.start()
 
   await waitForMessage('tls', 'name=before-failover: succeeded')

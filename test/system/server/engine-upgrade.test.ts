@@ -179,7 +179,7 @@ test('replicas that a failed sync has emptied keep their copy if the master then
   const [a, b, c] = await form(REDIS_7, redis8, REDIS_7)
   const load = await rig.load({ kind: 'agent', count: 3 })
   // Agents can send their recent changes again, but a setting exists only in the store.
-  expect((await ts(a, 'set', 'probes', 'on')).status).toBe(0)
+  expect((await rig.cluster.netq(rig.getServer(a).name, 'set', 'probes', 'on')).status).toBe(0)
   await leaveBehind(c, a, load)
   await load.quiet()
   await until('everything is acknowledged', () => load.complete())

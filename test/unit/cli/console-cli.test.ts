@@ -37,7 +37,7 @@ it.each([
   ['resolve'],
   ['completion', 'bash'],
   ['mcp'],
-  ['config', 'ts', 'add', 'blueprint', '/etc/passwd'],
+  ['add', 'blueprint', '/etc/passwd'],
   ['show', 'agents', '--watch'],
   ['--on', 'ts01', 'show', 'agents'],
 ])('the console rejects commands that act on the local machine: %s', async (...words) => {
@@ -77,16 +77,16 @@ it('no console command reads a file on the server', () => {
     'config ts restore <file> replace-settings [identity <identity-file>] [yes] [json]',
     'config ts restore <file> drill [identity <identity-file>] [yes] [json]',
     'apply <file> [dry-run] [prune] [json]',
-    'config ts add intent <file> [json]',
-    expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),
-    expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
-    expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
-    expect.stringMatching(/^config ts add notifier webhook .* \[ca <file>\] \[json\]$/),
-    expect.stringMatching(/^config ts add notifier email .* \[ca <file>\] \[json\]$/),
-    expect.stringMatching(/^config ts add notifier alertmanager .* \[ca <file>\] \[json\]$/),
-    'config ts add blueprint <file> [json]',
-    'config ts set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>] [json]',
-    expect.stringMatching(/^config ts set sso /),
+    'add intent <file> [json]',
+    expect.stringMatching(/^add channel slack .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^add channel pagerduty .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^add channel pagerduty .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^add channel webhook .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^add channel email .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^add channel alertmanager .* \[ca <file>\] \[json\]$/),
+    'add blueprint <file> [json]',
+    'set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>] [json]',
+    expect.stringMatching(/^set sso /),
     'config ts add certificate <file> key <key-file> [json]',
   ])
 })
@@ -181,7 +181,7 @@ describe('an action', () => {
     ['config ts show server', false],
     ['show agents', false],
     ['config ts step-down --help', false],
-    ['config ts add blueprint /etc/hostname', false],
+    ['add blueprint /etc/hostname', false],
   ])('`%s` with preview %s is rejected without a request', async (line, preview) => {
     const daemon = await startCtsAuth([toStep('done')], 0)
     expect(await runAction(line, preview)).toMatchObject({

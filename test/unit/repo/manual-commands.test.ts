@@ -73,7 +73,7 @@ describe('the command checker', () => {
     "netq 'leaf*' show bgp json | jq .   # comment",
     'sudo netq config restart agent && netq --on ts01 show agents > agents.txt',
     'netq query "select *\n  from bgp" \\\n  around 2h',
-    'netq config ts add api-token <name>',
+    'netq add api-token <name>',
     'netq show interfaces --help',
     'source <(netq completion bash)',
     '$ netq --version\nnetq 0.2.0',

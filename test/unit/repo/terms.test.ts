@@ -1,38 +1,42 @@
 import { describe, expect, it } from 'vitest'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { runCommandLine } from '../../../src/cli/main.ts'
-import { toObjectForm } from '../../../src/cli/parse/object-forms.ts'
+import { findCommandContinuations } from '../../../src/cli/parse/match.ts'
+import { tables } from '../../../src/tables/index.ts'
 import { listRepoFiles, readRepoFile } from '../../support/markdown.ts'
 
-/** Lists the commands that have a short form, but are spelled with `config ts`. */
-function findLongForms(text: string): string[] {
-  const found = [...text.matchAll(/(?<=netq (?:--on \S+ )?|`)config ts(?: [a-z][\w-]*){2,3}/g)]
-  return found.map(([command]) => command).filter((command) => toObjectForm(command) !== command)
+const commands = buildCommands(tables)
+
+/** Lists the commands that are spelled with `config ts`, but have none. */
+function findMisplacedPrefixes(text: string): string[] {
+  const found = text.match(/(?<=netq (?:--on \S+ )?|`)config ts (show|add|set|del) [a-z][\w-]*/g) ?? []
+  const isCommand = (line: string) =>
+    findCommandContinuations(commands, line.split(' ')).matching.some(({ usage }) => usage.startsWith(line))
+  return found.filter((line) => !isCommand(line))
 }
 
 /** The integration key is PagerDuty's term. `notifier` is right for the daemon, but not for a channel. */
 const RETIRED_WORD =
   /(?<=[a-z,.:] )[iI]ntegrations?(?![\w-]| key)|<integration>|\b(?:slack|pagerduty|webhook|email) notifiers?\b|\bnetq (?:add|del) notifier (?:slack|pagerduty|webhook|email|alertmanager|filter)|\bnetq show notifier/gi
 
-const findOutdatedTerms = (text: string) => [...findLongForms(text), ...(text.match(RETIRED_WORD) ?? [])]
+const findOutdatedTerms = (text: string) => [
+  ...findMisplacedPrefixes(text),
+  ...(text.match(RETIRED_WORD) ?? []),
+]
 
 const COMMENT = /\/\*[\s\S]*?\*\/|(?<=^|\s)(\/\/|--) .*/g
 const STRING = /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`|(?<=>)[^<>{}=;()]+(?=<)/g
-/** The audit log keeps the released names of its actions, which programs match. */
-const AUDIT_NAME = /[aA]uditName: .*|action="netq .*/g
-/** Usage lines and examples are declared in their long form. The test of the help covers what they print. */
-const DECLARATION =
-  /^\s*\[?['`](?:config ts|del channel|\$\{ADD\}) .*|examples: \[[\s\S]*?\],$|'<integration>'/gm
 
 function readTextForPeople(file: string): string {
-  const text = readRepoFile(file).replace(AUDIT_NAME, '')
+  const text = readRepoFile(file)
   if (file.endsWith('.md')) return text.replace(/\s+/g, ' ')
-  return (text.replace(COMMENT, '').replace(DECLARATION, '').match(STRING) ?? []).join('\n')
+  return (text.replace(COMMENT, '').match(STRING) ?? []).join('\n')
 }
 
-/** These describe the source or other products, or define the short forms. */
-const EXEMPT = /^docs\/(development\/|comparison\.md)|\/object-forms\.ts$/
+/** These describe the source or other products, or translate their commands. */
+const EXEMPT = /^docs\/(development\/|comparison\.md)|\/nvidia-spellings\.ts$|\/netq-compatibility\.md$/
 
-it('messages, the console and the manual use the short forms, and call a channel a channel', () => {
+it('messages, the console and the manual use `config ts` only where it belongs, and call a channel a channel', () => {
   const files = listRepoFiles().filter(
     (file) => /^((src|web)\/.*\.(tsx?|lua)|(docs\/.*|README|SECURITY)\.md)$/.test(file) && !EXEMPT.test(file),
   )

@@ -3,7 +3,6 @@ import { EXIT_STATUS } from '../../../src/base/messages/exit-status.ts'
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getCommandGrammar } from '../../../src/cli/core/command.ts'
-import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/cluster/definitions/health.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -32,7 +31,7 @@ const EXIT_STATUSES = {
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
-    ...[...listAllSpellings(buildCommands(tables)), demoCommand].flatMap((command) =>
+    ...[...buildCommands(tables), demoCommand].flatMap((command) =>
       describeCommand(getCommandGrammar(command).root),
     ),
     ...FLAGS.filter((flag) => parseGlobalOptions(flag.split(' ')).rest.length === 0).map(

@@ -6,18 +6,16 @@ import { type InstallPaths, resolvePaths } from '../../../src/base/platform/path
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getCommandGrammar } from '../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../src/cli/main.ts'
-import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { A, B, C } from '../../support/server/model/reports.ts'
 import { expandRequired } from './commands.ts'
 import { describeColumns, describeJson } from './describe.ts'
 import { createSampleApi, writeSampleFiles } from './sample-server.ts'
 
-/** Commands that succeed, besides every `config show` and `config ts show`. */
+/** Commands that succeed, besides every `show` that is not a query. */
 const OTHER_COMMANDS = [
   ...[A, B, C].map((ip) => `config ts show server ${ip}`),
   'config ts check',
-  'show credentials',
   'config ts notifier explain',
   // Its JSON lines have the form of every command that changes something.
   'config ts status notifier',
@@ -54,8 +52,8 @@ export async function listConfigFacts(): Promise<string[]> {
 }
 
 function listShowCommands(): string[] {
-  return listAllSpellings(buildCommands(tables))
-    .filter(({ handledBy, usage }) => handledBy !== 'netqd' && /^config (ts )?show /.test(usage))
+  return buildCommands(tables)
+    .filter(({ handledBy, usage }) => handledBy !== 'netqd' && /^(config (ts )?)?show /.test(usage))
     .flatMap((command) => expandRequired(getCommandGrammar(command).root))
 }
 

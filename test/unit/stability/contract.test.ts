@@ -31,6 +31,8 @@ Restore each fact, or account for it in test/unit/stability/removed.txt:
     changelog: <words of the step>
       <the fact, or the first words of several>
 
+For a rename, write the indented line as: <old words> => <new words>
+
 Problems`
 
 describe('the public contract', () => {
@@ -49,8 +51,8 @@ describe('the public contract', () => {
 
   if (isUnreleased)
     it('has lost only what removed.txt accounts for', () => {
-      const lost = recorded.filter((fact) => !current.has(fact))
-      expect(findProblems(lost, parseRemovals(read('removed.txt')), newestChanges), INSTRUCTIONS).toEqual([])
+      const removals = parseRemovals(read('removed.txt'))
+      expect(findProblems(recorded, current, removals, newestChanges), INSTRUCTIONS).toEqual([])
     })
   else
     it('is recorded for this release, as docs/development/releasing.md describes', async () => {
@@ -69,9 +71,10 @@ describe('the account of lost facts', () => {
     ['changelog: `newer`\n  code error old', [/no step with the words "`newer`"/]],
     ['not in the manual: unused\n  code error old .name', [/not accounted for: code error old$/]],
     ['not in the manual: unused\n  code error old\n  code error ol', [/"code error ol" matches no lost/]],
+    ['not in the manual: renamed\n  error old => error new', [/not accounted for: code error old .name/]],
     ['unused\n  code error old', [/"unused" must start with/]],
   ])('%j', (text, problems) => {
-    expect(findProblems(lost, parseRemovals(text), changelog)).toEqual(
+    expect(findProblems(lost, new Set(['code error new']), parseRemovals(text), changelog)).toEqual(
       problems.map((problem) => expect.stringMatching(problem)),
     )
   })

@@ -2,8 +2,8 @@
 
 interface Removal {
   readonly reason: string
-  /** Facts, or their first words. */
-  readonly beginnings: readonly string[]
+  /** Each is a fact, the first words of several, or a rename: `old words => new words`. */
+  readonly lines: readonly string[]
 }
 
 /** An entry is a reason, followed by indented facts. */
@@ -14,14 +14,18 @@ export function parseRemovals(text: string): Removal[] {
     .split(/\n(?=\S)/)
     .filter(Boolean)
   return entries.map((entry) => {
-    const [reason = '', ...beginnings] = entry.trim().split(/\s*\n\s*/)
-    return { reason, beginnings }
+    const [reason = '', ...lines] = entry.trim().split(/\s*\n\s*/)
+    return { reason, lines }
   })
 }
 
-/** `code error old` is not the beginning of `code error old-agent`. */
-const startsWithWords = (fact: string, beginning: string): boolean =>
-  fact.startsWith(beginning) && !/^[\w-]/.test(fact.slice(beginning.length))
+const RENAME_ARROW = ' => '
+
+/** Matches whole words: `code error old` is not the beginning of `code error old-agent`. */
+function toPattern(line: string): RegExp {
+  const [words = ''] = line.split(RENAME_ARROW)
+  return new RegExp(`${line.includes(RENAME_ARROW) ? '(?<= )' : '^'}${RegExp.escape(words)}(?![\\w-])`)
+}
 
 function checkReason(reason: string, changelog: string): string[] {
   if (reason.startsWith('not in the manual: ')) return []
@@ -33,16 +37,27 @@ function checkReason(reason: string, changelog: string): string[] {
 
 /** @param changelog the section of the next release */
 export function findProblems(
-  lost: readonly string[],
+  recorded: readonly string[],
+  current: ReadonlySet<string>,
   removals: readonly Removal[],
   changelog: string,
 ): string[] {
-  const beginnings = removals.flatMap((removal) => removal.beginnings)
-  const unaccounted = lost.filter((fact) => !beginnings.some((beginning) => startsWithWords(fact, beginning)))
-  const unused = beginnings.filter((beginning) => !lost.some((fact) => startsWithWords(fact, beginning)))
+  const rules = removals
+    .flatMap(({ lines }) => lines)
+    .map((line) => ({ line, pattern: toPattern(line), newWords: line.split(RENAME_ARROW)[1] }))
+  const isAccountedFor = (fact: string) => {
+    let renamed = fact
+    for (const { pattern, newWords } of rules) {
+      if (newWords !== undefined) renamed = renamed.replace(pattern, newWords)
+      else if (pattern.test(fact)) return true
+    }
+    return current.has(renamed)
+  }
+  const lost = recorded.filter((fact) => !current.has(fact))
+  const unused = rules.filter(({ pattern }) => !lost.some((fact) => pattern.test(fact)))
   return [
-    ...unaccounted.map((fact) => `not accounted for: ${fact}`),
-    ...unused.map((beginning) => `removed.txt: "${beginning}" matches no lost fact; correct or delete it`),
+    ...lost.filter((fact) => !isAccountedFor(fact)).map((fact) => `not accounted for: ${fact}`),
+    ...unused.map(({ line }) => `removed.txt: "${line}" matches no lost fact; correct or delete it`),
     ...removals.flatMap(({ reason }) => checkReason(reason, changelog)),
   ]
 }

@@ -1,4 +1,5 @@
 import { formatSiUnits } from '../../../src/base/text/format/units.ts'
+import { toCheckKeyword } from '../../../src/query/definitions/check-specs.ts'
 import {
   type FullTopology,
   type LinkState,
@@ -48,7 +49,7 @@ const CHECK_BY_STATE: Partial<Record<LinkState, string>> = {
 }
 
 const toCheckPage = (check: string): Destination => ({
-  label: `check ${check === 'own' ? 'custom' : check}`,
+  label: `check ${toCheckKeyword(check)}`,
   path: `/validation/${encodeURIComponent(check)}`,
 })
 

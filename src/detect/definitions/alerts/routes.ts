@@ -44,7 +44,7 @@ export const alertByTokenRoute = {
 export const acceptLossRoute = {
   path: '/v1/baseline/accept',
   role: 'operator',
-  auditName: 'netq config ts accept loss',
+  auditName: 'netq accept loss',
   schema: (z) => z.object({ id: z.string().toLowerCase().regex(LOSS_SELECTOR_PATTERN) }),
   invalid: { code: 'bad-loss-id', facts: {} },
 } satisfies AdminRoute
@@ -54,5 +54,5 @@ export const LOSS_SELECTOR_PATTERN = /^([0-9a-f]{6}|all)$/
 export const learnBaselineRoute = {
   path: '/v1/baseline/learn',
   role: 'administrator',
-  auditName: 'netq config ts learn baseline',
+  auditName: 'netq learn baseline',
 } satisfies AdminRoute

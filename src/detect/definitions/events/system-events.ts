@@ -9,6 +9,7 @@ import { formatAge } from '../../../base/text/format/duration.ts'
 import { formatWriteGap } from '../../../base/text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
+import { toCheckKeyword } from '../../../query/definitions/check-specs.ts'
 import type { ValidationResult, ValidationStatus } from '../../../settings/validations/schema.ts'
 import {
   createEventBuilder,
@@ -51,7 +52,7 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   if (isNowAlerting) {
     const firstFailure = formatFieldForEvent(after, 'what')
     const text = `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}`
-    const command = formatFieldForEvent(after, 'command') ?? `netq check ${check}`
+    const command = formatFieldForEvent(after, 'command') ?? `netq check ${toCheckKeyword(check)}`
     return buildEvent('ERROR', `${text}; for details: ${command}`)
   }
   if (formatFieldForEvent(after, 'verdict') === 'passed')

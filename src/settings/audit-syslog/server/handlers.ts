@@ -17,7 +17,7 @@ import { deleteAuditSyslogRoute, setAuditSyslogRoute, showAuditSyslogRoute } fro
 import type { AuditSyslog } from '../schema.ts'
 import { deleteAuditSyslog, setAuditSyslog } from '../section.ts'
 
-/** Registers the routes of `netq config ts set|del|show audit-syslog`. */
+/** Registers the routes of `netq set|del|show audit-syslog`. */
 export function registerAuditSyslogRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, setAuditSyslogRoute, async ({ body }, reply) => {
     const syslog = await editSection(deps, (context) => setAuditSyslog(context, body))

@@ -15,7 +15,7 @@ import { addBlueprintRoute, deleteBlueprintRoute, showBlueprintRoute } from '../
 import type { ExpectedCable } from '../schema.ts'
 import { replaceBlueprint } from '../section.ts'
 
-/** Registers the routes of `netq config ts add|show|del blueprint`. */
+/** Registers the routes of `netq add|show|del blueprint`. */
 export function registerBlueprintRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, addBlueprintRoute, async (request, reply) => {
     const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.input)

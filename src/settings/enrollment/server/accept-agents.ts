@@ -39,7 +39,7 @@ export function parseAcceptRequest(
   return { hostname: normalizeHostname(hostname), digest, yes }
 }
 
-/** Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval. */
+/** Runs `netq accept agent`: assigns hostnames to agents that are pending approval. */
 export async function acceptAgents(
   deps: AdminCommandDeps & MasterForwardDeps,
   { hostname, digest, yes }: ApprovalRequest,

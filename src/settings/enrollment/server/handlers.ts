@@ -8,7 +8,7 @@ import { buildNamedRecord, replyWithToken, type SettingsDeps } from '../../frame
 import { addEnrollmentTokenRoute, deleteEnrollmentTokenRoute } from '../routes.ts'
 import { createEnrollmentToken, deleteEnrollmentToken } from '../section.ts'
 
-/** Registers the routes of `netq config ts add|del enrollment-token`. */
+/** Registers the routes of `netq add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   serveRoute(server, addEnrollmentTokenRoute, async (request, reply) => {
     const { name } = request.input

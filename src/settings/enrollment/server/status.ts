@@ -24,7 +24,7 @@ interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSetti
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
 }
 
-/** Builds the output of `netq config ts show enrollment`. */
+/** Builds the output of `netq show enrollment`. */
 export async function fetchEnrollmentView(deps: LocalStoreDeps): Promise<SettingView> {
   const now = Date.now()
   const enrollment = await readEnrollmentStatus(deps, now)

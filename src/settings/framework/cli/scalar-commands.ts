@@ -4,7 +4,6 @@ import type { ScalarSetting } from '../scalar-setting.ts'
 /** Builds the commands that change and show a scalar setting. */
 export function toScalarSettingCommands({
   name,
-  formerName,
   values,
   commands,
   wire,
@@ -13,19 +12,17 @@ export function toScalarSettingCommands({
   if ('byValue' in commands)
     return Object.fromEntries(
       Object.entries(commands.byValue).map(([value, { verb, summary }]) => [
-        `config ts ${verb} ${commands.noun}`,
+        `${verb} ${commands.noun}`,
         { summary, route: routes.set, body: () => wire.toRequest(value) },
       ]),
     )
-  const aliases = formerName === undefined ? {} : { aliases: { [formerName]: name } }
   return {
-    [`config ts set ${name} (${values.join('|')})`]: {
-      ...aliases,
+    [`set ${name} (${values.join('|')})`]: {
       summary: commands.set,
-      examples: [`netq config ts set ${name} ${commands.example}`],
+      examples: [`netq set ${name} ${commands.example}`],
       route: routes.set,
       body: (args) => wire.toRequest(values.find((value) => args[value])!),
     },
-    [`config ts show ${name}`]: { ...aliases, summary: commands.show, route: routes.show },
+    [commands.showUsage ?? `show ${name}`]: { summary: commands.show, route: routes.show },
   }
 }

@@ -1,5 +1,5 @@
-import { checkNames } from '../../../query/definitions/check-specs.ts'
+import { checkNames, toCheckKeyword } from '../../../query/definitions/check-specs.ts'
 
-const CHECK_CHOICES = checkNames.map((name) => (name === 'own' ? 'custom' : name))
+const CHECK_CHOICES = checkNames.map(toCheckKeyword)
 export const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }
 export const NAME_HELP = 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores'

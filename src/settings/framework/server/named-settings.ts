@@ -26,7 +26,7 @@ export interface SettingsDeps extends MasterForwardDeps {
   resolveUser(request: IncomingMessage): string
 }
 
-/** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
+/** Registers the routes of `netq add|show|del <noun>` for every named setting. */
 export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   for (const setting of NAMED_SETTINGS) {
     serveRoute(server, setting.routes.add, async (request, reply) => {
@@ -60,13 +60,7 @@ export function registerShowAndDeleteRoutes(
     const stored = await readNamedRecords(await openLocalStore(deps), setting)
     const records = setting.withBuiltins?.(stored) ?? stored
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => {
-        const lists = Map.groupBy(records, (record) => setting.selectJsonList?.(record) ?? key)
-        return Object.fromEntries([
-          [key, []],
-          ...[...lists].map(([name, list]) => [name, list.map(setting.toJson)]),
-        ])
-      },
+      json: () => ({ [key]: records.map(setting.toJson) }),
       text: () => formatRecords(setting, records, Date.now()),
     })
   })

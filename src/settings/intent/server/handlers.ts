@@ -16,7 +16,7 @@ import { replaceIntent } from '../section.ts'
 
 const NO_INTENT = 'No intent is declared. To declare it, run: netq add intent <file>\n'
 
-/** Registers the routes of `netq config ts add|show|del intent`. */
+/** Registers the routes of `netq add|show|del intent`. */
 export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, addIntentRoute, async (request, reply) => {
     const { rules, warnings } = await parseUpload('intent', request.input)

@@ -23,7 +23,7 @@ import {
 } from '../schema.ts'
 import { parseLimitEdit, setLimit } from '../section.ts'
 
-/** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
+/** Registers the routes of `netq set limit` and `netq show limits`. */
 export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, setLimitRoute, async (request, reply) => {
     const edit = parseLimitEdit(request.body ?? {})

@@ -8,7 +8,7 @@ import { describeFilterOrder, describeRule, vetRuleValue } from '../../../notifi
 import { editNotifierRoute } from '../routes.ts'
 import { applyNotifierEdit } from './edits.ts'
 
-/** Registers the route of `netq config ts add|del notifier ...`. */
+/** Registers the route of `netq add|del notifier ...`. */
 export function registerNotifierEditRoute(server: FastifyInstance, deps: NotifierApiDeps): void {
   serveRoute(server, editNotifierRoute, async ({ body }, reply) =>
     replyWithCommandResults(reply, body, ...(await runEdit(deps, body as NotifierConfigEdit))),

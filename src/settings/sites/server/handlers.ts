@@ -25,7 +25,7 @@ import { createSiteError, pinServers, requireAcceptedToken } from './verificatio
 
 type SiteRequest = RouteInput<typeof siteRoutes.set>
 
-/** Registers the routes of `netq config ts add|set|show|del site`. */
+/** Registers the routes of `netq add|set|show|del site`. */
 export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   registerShowAndDeleteRoutes(server, deps, siteSetting)
   const prepare = async (request: RouteRequest<typeof siteRoutes.set>) => {

@@ -25,7 +25,7 @@ interface SsoSettingDeps extends SettingsDeps {
 export const readSsoSetting = async (deps: LocalStoreDeps): Promise<SsoSetting | undefined> =>
   readNamedRecord(await openLocalStore(deps), ssoSetting, SSO_RECORD_NAME)
 
-/** Registers the routes of `netq config ts set|del|show sso`. */
+/** Registers the routes of `netq set|del|show sso`. */
 export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSettingDeps): void {
   serveRoute(server, setSsoRoute, async ({ body, raw }, reply) => {
     const by = `${deps.resolveUser(raw)} on ${deps.self}`

@@ -33,11 +33,11 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   // The production server runs neither notifier nor poller, so every contact is the spare's.
   const addDevice = `add device 127.0.0.1 credential campus port ${fakeDevice.address().port} name sw1 force`
   for (const line of [
-    `config ts add notifier webhook pager url ${pager.url('/page')} secret 0123456789abcdef severity info`,
+    `add channel webhook pager url ${pager.url('/page')} secret 0123456789abcdef severity info`,
     'add credential campus snmp-v2c community public',
     addDevice,
-    'config ts set probes on',
-    'config ts set alert-severity fixed',
+    'set probes on',
+    'set alert-severity fixed',
     'config ts backup',
   ])
     await run('ts01', line)
@@ -48,7 +48,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
 
   // A restore announces the master again. The log file gets that event, like any channel.
   await until('the log file has a cursor', async () =>
-    /behindSeconds/.test(await run('ts02', 'config ts show notifier json')),
+    /behindSeconds/.test(await run('ts02', 'show channels json')),
   )
   const startedAt = Date.now()
   const plan = await run('ts02', `${restore} drill yes`)
@@ -68,7 +68,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   for (const line of ['config ts show server', 'show devices', 'config ts show probes'])
     expect(await run('ts02', line)).toContain('holds a restore drill')
   const addServers = `config ts add server ${cluster.addresses.join(' ')}`
-  for (const line of ['config ts notifier test pager', addDevice, addServers, `${restore} yes`])
+  for (const line of ['test channel pager', addDevice, addServers, `${restore} yes`])
     expect(await run('ts02', line, 1)).toContain('netq config ts del drill')
   expect(await run('ts02', 'check cluster', 1)).toContain('holds a restore drill')
   const checkedAt = Date.now()
@@ -76,11 +76,11 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
     'the notifier has polled its settings again',
     () => (readNotifierStatus(spare.paths)?.updated ?? 0) > checkedAt,
   )
-  expect(await run('ts02', 'config ts show notifier')).toMatch(/^pager .* off during the drill/m)
+  expect(await run('ts02', 'show channels')).toMatch(/^pager .* off during the drill/m)
 
   expect(await run('ts02', 'config ts del drill yes')).toContain('The drill has ended.')
   await until('the server is in order', async () => !!(await run('ts02', 'config ts check')))
-  expect(await run('ts02', 'config ts show notifier')).not.toContain('pager')
+  expect(await run('ts02', 'show channels')).not.toContain('pager')
   expect(readFileIfExists(spare.paths.netqConfig) ?? '').not.toContain('pager')
   expect([pager.connections(), packets]).toEqual([0, 0])
 
@@ -89,7 +89,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   )
   await until('the channel and the device are contacted', () => pager.connections() > 0 && packets > 0)
 
-  await run('ts02', 'config ts del notifier webhook pager')
+  await run('ts02', 'del notifier webhook pager')
   await run('ts02', `${restore} replace-settings yes`)
   await until(
     'the channel is back in netq.yml',

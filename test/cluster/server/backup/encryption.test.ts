@@ -44,17 +44,19 @@ test('a private or mistyped key is refused as a recipient', async () => {
     ['vault', 'key', key.privateKey],
     [key.privateKey, 'key', key.recipient],
   ]) {
-    const { status, err } = await ts('add', 'backup-recipient', ...words)
+    const { status, err } = await cluster.netq('ts02', 'add', 'backup-recipient', ...words)
     expect([status, err]).toEqual([
       1,
       expect.stringMatching(/^That is a private key\. Nothing was changed\./),
     ])
   }
-  expect(await ts('add', 'backup-recipient', 'vault', 'key', key.recipient.slice(0, -1))).toMatchObject({
+  expect(
+    await cluster.netq('ts02', 'add', 'backup-recipient', 'vault', 'key', key.recipient.slice(0, -1)),
+  ).toMatchObject({
     status: 1,
     err: expect.stringMatching(/^Invalid public key: /),
   })
-  expect((await ts('show', 'backup-recipient')).out).toMatch(/^Backups are not encrypted\./)
+  expect((await cluster.netq('ts02', 'show', 'backup-recipient')).out).toMatch(/^Backups are not encrypted\./)
 })
 
 test('with a recipient, new and earlier backups are encrypted, and are listed without the private key', async () => {
@@ -63,9 +65,11 @@ test('with a recipient, new and earlier backups are encrypted, and are listed wi
   )
   for (const { path } of listBackups(replica.paths).slice(1)) rmSync(path)
   plaintext = readFileSync(listBackups(replica.paths)[0]!.path)
-  expect(await ts('add', 'backup-recipient', 'vault', 'key', key.recipient)).toMatchObject({ status: 0 })
+  expect(await cluster.netq('ts02', 'add', 'backup-recipient', 'vault', 'key', key.recipient)).toMatchObject({
+    status: 0,
+  })
   await until('the replica has it', async () =>
-    (await ts('show', 'backup-recipient')).out.includes(key.recipient),
+    (await cluster.netq('ts02', 'show', 'backup-recipient')).out.includes(key.recipient),
   )
   expect((await ts('show', 'security')).out).toContain(`history backups remain on ${replica.address},`)
   expect((await ts('backup')).out).toMatch(/Created backup \S+\.gz\.age /)
@@ -128,7 +132,7 @@ test("a backup that Debian's age encrypted restores, and does not turn encryptio
   const line = `cat ${otherKey.path} | ${cli} config ts restore ${path} identity /dev/stdin yes`
   const { stdout } = await promisify(exec)(line, { env: { ...process.env, NETQ_ROOT: replica.paths.root } })
   expect(stdout).toContain('Restored from-age on ')
-  expect((await ts('show', 'backup-recipient')).out).toContain(key.recipient)
+  expect((await cluster.netq('ts02', 'show', 'backup-recipient')).out).toContain(key.recipient)
 })
 
 test('a server without the history needs the key for it, also with an unencrypted store backup', async () => {

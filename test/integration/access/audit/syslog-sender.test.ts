@@ -11,7 +11,7 @@ const entry: AuditEntry = {
   user: 'x"] \\\n<13>1',
   source: 'local',
   count: 1,
-  action: 'netq config ts add snapshot',
+  action: 'netq add snapshot',
   arguments: { name: 'two words' },
   result: 'succeeded',
 }
@@ -32,9 +32,7 @@ it("sends one framed message per entry, in which a user's text stays text", asyn
   expect(Buffer.byteLength(message)).toBe(Number(length))
   expect(message).toMatch(/^<109>1 1970-01-01T00:00:00.000000Z \S+ netq-audit \d+ audit \[netq@32473 id="a" /)
   expect(message).toContain('user="x\\"\\] \\\\ <13>1"')
-  expect(message).toContain(
-    '#012<13>1 from local on 10.0.0.5: netq config ts add snapshot name="two words": succeeded',
-  )
+  expect(message).toContain('#012<13>1 from local on 10.0.0.5: netq add snapshot name="two words": succeeded')
 })
 
 it.each<[string, (socket: Socket) => void, RegExp]>([

@@ -148,9 +148,9 @@ describe('all commands follow the same exit status rules', () => {
   })
 
   it.each([
-    ['config ts set limit rows 5', 'show limits'],
-    ['config ts add api-token dash', 'show api-token'],
-    ['config ts del suppression s1', 'show suppression'],
+    ['set limit rows 5', 'show limits'],
+    ['add api-token dash', 'show api-token'],
+    ['del suppression s1', 'show suppression'],
     ['config ts restart notifier', 'show channels'],
     ['ack alert 7 comment mine', 'show alerts'],
     ['decommission leaf01 yes', 'show agents'],

@@ -32,7 +32,7 @@ async function netq(line: string) {
     text += Buffer.from(chunk).toString()
   }
   const io = { out: append, err: append, confirm: async () => undefined }
-  const status = await runCommandLine(`config ts ${line}`.split(' '), { NETQ_ROOT: store.paths.root }, io)
+  const status = await runCommandLine(line.split(' '), { NETQ_ROOT: store.paths.root }, io)
   return { status, text }
 }
 

@@ -12,9 +12,9 @@ import { startThresholdStore, type ThresholdStore } from '../../../support/thres
 
 const SECTIONS = ['suppressions', 'validations', 'blueprint']
 const COMMANDS = [
-  'config ts add suppression spare check mlag include 0,2-3 hostname role=leaf about swp3*',
-  'config ts add validation peering type bgp every 90s exclude 1 hostnames leaf01,spine*',
-  'config ts add validation sizes type mtu every 1d include 0',
+  'add suppression spare check mlag include 0,2-3 hostname role=leaf about swp3*',
+  'add validation peering type bgp every 90s exclude 1 hostnames leaf01,spine*',
+  'add validation sizes type mtu every 1d include 0',
   'add trace name web 10.0.0.9 from leaf01 vrf red protocol tcp port 443 source-port 99 size 1400 bidir interval 5m',
   'add trace name bridged 00:02:00:00:00:01 vlan 13 from 10.0.0.1 interval 1h',
   'add trace name named spine01 from leaf01 interval 1h',
@@ -80,7 +80,7 @@ test('exports what the commands have stored', async () => {
 })
 
 test('an export changes nothing, and gives an empty cluster the records that the commands store', async () => {
-  await store.netq('config ts add suppression timed check bgp for 2h')
+  await store.netq('add suppression timed check bgp for 2h')
   const before = await readStored()
   const text = await formatDocument(await exportNow())
   expect((await apply(text, true)).changes).toEqual([])

@@ -31,7 +31,7 @@ function overtakeNextWrite(edit: () => Promise<unknown>) {
 }
 
 test('apply keeps the label that a command adds meanwhile', async () => {
-  const writes = overtakeNextWrite(() => store.netq('config ts add label leaf01 role=leaf'))
+  const writes = overtakeNextWrite(() => store.netq('add label leaf01 role=leaf'))
   expect((await apply(first, 'labels: {leaf02: {rack: r2}}')).body).toContain('Applied 1 change')
   expect(writes).toHaveBeenCalledTimes(2)
   expect((await readStoredLabels(store.handle)).stored.cli).toEqual({

@@ -16,7 +16,7 @@ import { A, asMaster, B, C, member } from '../../../support/server/model/reports
 /** The names of release 0.2.0. Each value has its admin body, peer body and result codes. */
 const RELEASED = [
   {
-    usage: 'config ts set clear-text (allowed|refused)',
+    usage: 'set clear-text (allowed|refused)',
     path: '/v1/clear-text/set',
     peerPath: '/v1/clear-text',
     stored: ['netq_clear_text', 'c:cluster', 'clear-text'],
@@ -27,7 +27,7 @@ const RELEASED = [
     ],
   },
   {
-    usage: 'config ts set read-access (open|enrolled|token)',
+    usage: 'set read-access (open|enrolled|token)',
     path: '/v1/read-access/set',
     peerPath: '/v1/read-access',
     stored: ['netq_read_access', 'c:cluster', 'read-access'],
@@ -39,7 +39,7 @@ const RELEASED = [
     ],
   },
   {
-    usage: 'config ts set probes (on|off)',
+    usage: 'set probes (on|off)',
     path: '/v1/probes/set',
     peerPath: '/v1/probes',
     stored: ['netq_probes', 'c:cluster', 'probes'],
@@ -50,7 +50,7 @@ const RELEASED = [
     ],
   },
   {
-    usage: 'config ts set enrollment (open|token|approve)',
+    usage: 'set enrollment (open|token|approve)',
     path: '/v1/enrolment/set',
     peerPath: '/v1/enrolment',
     stored: ['netq_enrolment', 'c:enrolment', 'choice'],
@@ -66,7 +66,7 @@ const RELEASED = [
     ['add', 'on'],
     ['del', 'off'],
   ].map(([verb, value]) => ({
-    usage: `config ts ${verb} notifier alerts`,
+    usage: `${verb} notifier alerts`,
     path: '/v1/notifier/alerts',
     peerPath: '/v1/alert-notifications',
     stored: ['netq_alert_notifications', 'c:cluster', 'alert-notifications'],

@@ -28,41 +28,39 @@ const select = async (selector: string): Promise<string[]> =>
 function importLabels(hostvars: object) {
   const file = join(store.paths.root, 'inventory.json')
   writeFileSync(file, JSON.stringify({ _meta: { hostvars } }))
-  return netq(`config ts import labels ${file}`)
+  return netq(`import labels ${file}`)
 }
 
 test('the CLI overrides an import, which overrides the node, and deleting uncovers the next source', async () => {
   const agent = await store.addAgent('leaf01')
   await agent.report({ labels: { role: 'own', rack: 'r1', 'Bad Key': 'x', site: 'a\nb', pod: 7 } })
   await importLabels({ 'leaf01.example.net': { role: 'imported' } })
-  await netq('config ts add label leaf01 role=typed')
+  await netq('add label leaf01 role=typed')
   expect(await listLabels()).toEqual([
     'leaf01 rack r1 netq.yml true',
     'leaf01 role typed cli true imported (ansible), own (netq.yml)',
   ])
   expect(await select('role=typed+rack=r1')).toEqual(['leaf01'])
-  await netq('config ts del label leaf01 role')
+  await netq('del label leaf01 role')
   expect(await select('role=imported')).toEqual(['leaf01'])
-  expect(await netq('config ts del label leaf01 role')).toMatchObject({ status: 1 })
-  await netq('config ts del imported-labels')
+  expect(await netq('del label leaf01 role')).toMatchObject({ status: 1 })
+  await netq('del imported-labels')
   expect(await select('role=own')).toEqual(['leaf01'])
 })
 
 test('a label waits for its agent, and applies to neither of two that its name could mean', async () => {
-  expect((await netq('config ts add label leaf03 role=leaf')).out).toContain(
-    'No agent has reported yet for leaf03',
-  )
+  expect((await netq('add label leaf03 role=leaf')).out).toContain('No agent has reported yet for leaf03')
   expect(await listLabels('role=leaf')).toEqual(['leaf03 role leaf cli false'])
   await store.addAgent('leaf03.ams.example.net')
   expect(await select('role=leaf')).toEqual(['leaf03.ams.example.net'])
   await store.addAgent('leaf03.fra.example.net')
   expect(await listLabels()).toEqual(['leaf03 role leaf cli false'])
-  expect((await netq('config ts add label leaf03 site=ams')).out).toContain('ambiguous')
+  expect((await netq('add label leaf03 site=ams')).out).toContain('ambiguous')
 })
 
 test('a label replaces one that was set under another spelling of the name', async () => {
-  await netq('config ts add label leaf01 role=leaf rack=r1')
-  await netq('config ts add label leaf01.example.net role=border')
+  await netq('add label leaf01 role=leaf rack=r1')
+  await netq('add label leaf01.example.net role=border')
   expect(await listLabels()).toEqual(['leaf01 rack r1 cli true', 'leaf01 role border cli true'])
 })
 
@@ -78,14 +76,14 @@ test('an import of 2,000 hosts replaces the previous one, and reports the differ
 })
 
 test('concurrent edits are all kept, and the master refuses one that is based on outdated labels', async () => {
-  await Promise.all(['a', 'b', 'c'].map((key) => netq(`config ts add label leaf* ${key}=1`)))
+  await Promise.all(['a', 'b', 'c'].map((key) => netq(`add label leaf* ${key}=1`)))
   const outdated = { previous: '', revision: crypto.randomUUID(), text: '{"cli":{},"ansible":{}}' }
   expect(await applySettingEdit(store.handle.redis, 1, 'labels', outdated)).toEqual({ outcome: 'TAKEN' })
   expect(await select('a=1+b=1+c=1')).toEqual(['leaf01', 'leaf02.example.net'])
 })
 
 test('selectors work in checks, SQL, threshold rules, suppressions and metrics', async () => {
-  await netq('config ts add label leaf* role=leaf')
+  await netq('add label leaf* role=leaf')
   expect((await readJson('check agents hostnames role=leaf')).summary.checkedNodeCount).toBe(2)
   const query = await readJson(
     'role=leaf query select\thostname,value\tfrom\tlabels\tjoin\tagents\tusing(hostname)',
@@ -105,7 +103,7 @@ test('selectors work in checks, SQL, threshold rules, suppressions and metrics',
   expect((await readJson('show tca tca_id cpu')).tca[0].matches).toBe(1)
 
   for (const host of ['leaf01', 'spine01']) await (await store.addAgent(host)).setSeen(1)
-  await netq('config ts add suppression leaves check agents hostname role=leaf for 1h')
+  await netq('add suppression leaves check agents hostname role=leaf for 1h')
   expect((await readJson('check agents')).failedNodes).toMatchObject([{ hostname: 'spine01' }])
 
   const scrape = (hostname: string) =>
@@ -123,8 +121,6 @@ test('a selector that matches no node never looks like a good result', async () 
       err: expect.stringContaining('No node matches role=leef'),
     })
   expect((await readJson('check agents hostnames leaf01,role=leef')).verdict).not.toBe('passed')
-  expect((await netq('config ts add suppression s check bgp hostname role=leef')).out).toContain(
-    'Warning: no node',
-  )
-  expect(await netq('config ts add label leef* role=leaf')).toMatchObject({ status: 1 })
+  expect((await netq('add suppression s check bgp hostname role=leef')).out).toContain('Warning: no node')
+  expect(await netq('add label leef* role=leaf')).toMatchObject({ status: 1 })
 })

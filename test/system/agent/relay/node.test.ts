@@ -37,7 +37,7 @@ beforeEach(async () => {
   for (const { name, paths } of servers)
     await until(`read access is open on ${name}`, async () => {
       const env = { ...process.env, NETQ_ROOT: paths.root, NETQ_DEMO: '' }
-      await promisify(execFile)(process.execPath, [program, ...'config ts set read-access open'.split(' ')], {
+      await promisify(execFile)(process.execPath, [program, ...'set read-access open'.split(' ')], {
         env,
       })
       return true

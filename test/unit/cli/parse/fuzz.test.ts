@@ -50,8 +50,8 @@ test('any input either parses or yields a one-line error that quotes it, unless 
 test.each([
   ['check mlag json', 'check clag json'],
   ['config ts show retention', 'show retention'],
-  ['check all save before', 'config ts add snapshot before'],
-  ['config ts add validation pairs type mlag every 5m', 'config ts add validation pairs type clag every 5m'],
+  ['check all save before', 'add snapshot before'],
+  ['add validation pairs type mlag every 5m', 'add validation pairs type clag every 5m'],
 ])('netq %s sends the same request as netq %s', (...lines) => {
   const [first, other] = lines.map((line) => {
     const found = findCommand(commands, line.split(' '))

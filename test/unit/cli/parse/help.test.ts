@@ -54,7 +54,7 @@ it.each([
 
 describe('-h and --help after a partial command', () => {
   it('show the usage, values, examples and next words', async () => {
-    const { status, out } = await netq('config ts add notifier webhook --help')
+    const { status, out } = await netq('add channel webhook --help')
     expect(status).toBe(0)
     expect(out).toContain(
       'netq add channel webhook <name> url <url> secret <secret> [severity <severity>] [corrections] [ca <file>] [json]\n',
@@ -62,7 +62,7 @@ describe('-h and --help after a partial command', () => {
     expect(out).toContain('<secret>    signing secret, 16 to 1000 characters\n')
     expect(out).toContain('<severity>  INFO, WARNING, ERROR, CRITICAL: minimum severity')
     expect(out).toContain('    e.g. netq add channel webhook ')
-    expect(out).toMatch(/\n`config ts add notifier webhook` can be followed by <name>\.\n$/)
+    expect(out).toMatch(/\n`add channel webhook` can be followed by <name>\.\n$/)
   })
 
   it('list the keywords and values that may follow', async () => {
@@ -80,14 +80,14 @@ describe('-h and --help after a partial command', () => {
   })
 
   it('list the keys, event types and limits of the notifier', async () => {
-    const { out } = await netq('config ts add notifier filter --help')
+    const { out } = await netq('add filter --help')
     expect(out).toContain('<key>      hostname, type, severity, ifname, message\n')
     expect(out).toContain('types are Link, BgpSession, Port, Services')
-    expect((await netq('config ts add notifier silence -h')).out).toContain('for up to one year')
+    expect((await netq('add notifier silence -h')).out).toContain('for up to one year')
   })
 
   it('list the limits with their scope', async () => {
-    const { out } = await netq('config ts set limit --help')
+    const { out } = await netq('set limit --help')
     expect(out).toContain('per host: rows, tables, mebibytes, changes a second; cluster-wide: hosts, ')
   })
 

@@ -131,7 +131,7 @@ describe('usage errors', () => {
     ['config ts step down', 'unexpected `step` after `config ts`.'],
     ['config restart netq-agent', 'unexpected `netq-agent` after `config restart`: expected agent.'],
     [
-      'config ts add notifier silence hostname leaf01 until 2h',
+      'add notifier silence hostname leaf01 until 2h',
       '`2h` is not a future time such as 2026-11-23T18:00:00Z.',
     ],
     ['hlep', 'unknown command `hlep`. Did you mean `help`?'],
@@ -141,10 +141,7 @@ describe('usage errors', () => {
       'show interface-stats between 2x and now',
       '`2x` is not a time: now, a relative time (90s, 30m, 2h, 1d12h or 1w), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name.',
     ],
-    [
-      'config ts add notifier silence hostname leaf01 for 2',
-      '`2` is not a duration: 90s, 30m, 2h, 1d12h or 1w.',
-    ],
+    ['add notifier silence hostname leaf01 for 2', '`2` is not a duration: 90s, 30m, 2h, 1d12h or 1w.'],
     ['leaf01;reboot show agents', '`leaf01;reboot` is not a hostname.'],
   ])('%s', (typed, problem) => {
     expect(read(typed)).toBe(problem)

@@ -33,7 +33,7 @@ it.each([
   ['show bgp around Sat Dec 26 05:12:00 UTC 2026 json', 'show bgp around 2026-12-26T05:12:00.000Z json'],
   ['show bgp around 5 minutes ago', 'show bgp around 0d300s'],
   ['diff 2026-12-26T05:00 06:00', 'diff 2026-12-26T05:00:00.000Z 06:00'],
-  ['config ts add suppression a check bgp for 2 hours', 'config ts add suppression a check bgp for 2h'],
+  ['add suppression a check bgp for 2 hours', 'add suppression a check bgp for 2h'],
   ...[
     '4438.3900.0A5D',
     '44-38-39-00-0a-5d',

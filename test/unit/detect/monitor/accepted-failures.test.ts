@@ -140,7 +140,7 @@ test('the monitor stops counting an accepted failure, but keeps reporting its co
 })
 
 test.each([
-  ['close alert 7', { command: { usage: expect.stringMatching(/^accept alert/) } }],
+  ['accept alert 7', { command: { usage: expect.stringMatching(/^accept alert/) } }],
   ['ac alert 7', { command: { usage: expect.stringMatching(/^ack alert/) } }],
   ['resolve alert 7', { usage: ['netq accept alert 7'] }],
   ['close show bgp', { args: { hostname: 'close' } }],

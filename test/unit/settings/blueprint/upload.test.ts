@@ -10,7 +10,7 @@ it('names the upload limit for a blueprint that the server would not accept', ()
   const file = join(directory, 'topology.dot')
   const upload = (text: string) => {
     writeFileSync(file, text)
-    return blueprintCommands['config ts add blueprint <file>']!.body!({ file })
+    return blueprintCommands['add blueprint <file>']!.body!({ file })
   }
   expect(upload('a'.repeat(1_990_000))).toMatchObject({ file })
   // A quote takes two bytes in the request.

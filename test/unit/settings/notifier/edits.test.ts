@@ -111,7 +111,7 @@ describe('CLI arguments to edits', () => {
   /** Returns the request body that the matching command builds from the arguments. */
   function edit(usagePrefix: string, args: QueryArguments): NotifierConfigEdit {
     const command = toAdminCommands(notifierCommands).find(({ usage }) =>
-      usage.startsWith(`config ts add notifier ${usagePrefix}`),
+      usage.replace(/^add (channel |notifier )?/, '').startsWith(usagePrefix),
     )
     if (!command || !('request' in command)) throw new Error(`there is no ${usagePrefix}`)
     return command.request(args).body as NotifierConfigEdit
