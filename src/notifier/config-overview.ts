@@ -49,8 +49,6 @@ export interface NotifierOverview {
 export function toRedactedOverview({ settings, masterAddress: _, ...rest }: NotifierOverview): object {
   const overview = {
     ...rest,
-    // The first build of 0.1.0 has `mistakes` inside `status`, so it appears in both places.
-    status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
   const timeKeys = ['updated', 'lastSent', 'since', 'time', 'from', 'until', 'failingSince']

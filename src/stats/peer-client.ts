@@ -22,7 +22,6 @@ const responseSchemas = {
   holding: z.object({
     counts: z.array(z.tuple([z.int(), z.int()])),
     upTo: z.number(),
-    gauges: z.boolean().optional(),
   }),
   points: z.object({ points: z.array(z.string()) }),
 }
@@ -59,15 +58,8 @@ export function createStatsPeers(ctsAuthSocket: string, archive: 'counters' | 'g
     })
   return {
     list: () => fetchPeerAddresses(ctsAuthSocket),
-    async fetchInventory(server, range) {
-      const { gauges, ...inventory } = await request(
-        server,
-        { what: 'holding', ...range },
-        responseSchemas.holding,
-      )
-      // An older release has no gauges, and has counted its interface samples instead.
-      return archive === 'gauges' && !gauges ? { counts: [], upTo: Number.POSITIVE_INFINITY } : inventory
-    },
+    fetchInventory: (server, range) =>
+      request(server, { what: 'holding', ...range }, responseSchemas.holding),
     fetchPoints: async (server, range) =>
       (await request(server, { what: 'points', ...range }, responseSchemas.points)).points,
   }

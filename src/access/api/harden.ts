@@ -5,7 +5,6 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
 import type { RequestFlags } from '../../base/protocol/route.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncateHostList } from '../../cluster/api/commands/decommission.ts'
 import { findWritableServer, pollForMaster } from '../../cluster/api/core/cluster-poll.ts'
@@ -23,7 +22,6 @@ import { readAccessSetting } from '../../settings/read-access/schema.ts'
 import { storeAccessSetting } from '../../settings/store-access/schema.ts'
 import { listHostsWithoutLogin } from '../../settings/store-access/section.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../definitions/read-access.ts'
 import { type AccessSettings, readAccessSettings } from './access-settings.ts'
 import { fetchClusterClients } from './server-clients.ts'
@@ -81,9 +79,7 @@ export async function hardenCluster(
   const members = await fetchClusterClients(deps, poll)
   const lockouts = [
     ...(settings.readAccess === 'open' ? [findReaderLockouts(members, Date.now())] : []),
-    ...(settings.clearText === 'allowed'
-      ? [findClearTextLockouts(await readHostIdentities(store), members)]
-      : []),
+    ...(settings.clearText === 'allowed' ? [findClearTextLockouts(members)] : []),
   ]
   const found = lockouts.flatMap((part) => part.found)
   for (const step of found) emit(step)
@@ -132,31 +128,16 @@ async function applyChanges(
   return true
 }
 
-function toListSteps(
-  code: 'agents-without-tls' | 'clear-text-clients',
-  names: Iterable<string>,
-): ProgressStep[] {
-  const sorted = [...new Set(names)].sort(naturalCompare)
-  const steps: ProgressStep[] = []
-  while (sorted.length > 0)
-    steps.push(progressSteps.create(code, { hosts: sorted.splice(0, NAMES_PER_LINE), more: 0 }))
-  return steps
-}
-
 /** Lists who is affected by refusing clear text. */
-export function findClearTextLockouts(hosts: readonly HostIdentity[], members: MemberClients): Lockouts {
-  const withoutTls = hosts.filter(({ protocol }) => protocol === PROTOCOL_VERSIONS.initial)
+export function findClearTextLockouts(members: MemberClients): Lockouts {
+  const clients = [...new Set(members.flatMap(({ clearText = [] }) => clearText))].sort(naturalCompare)
+  const found: ProgressStep[] = []
+  while (clients.length > 0)
+    found.push(
+      progressSteps.create('clear-text-clients', { hosts: clients.splice(0, NAMES_PER_LINE), more: 0 }),
+    )
   return {
-    found: [
-      ...toListSteps(
-        'agents-without-tls',
-        withoutTls.map(({ hostname }) => hostname),
-      ),
-      ...toListSteps(
-        'clear-text-clients',
-        members.flatMap(({ clearText = [] }) => clearText),
-      ),
-    ],
+    found,
     unknown: members.flatMap(({ server, clearText, clearTextProblem: problem = 'no reason given' }) =>
       clearText ? [] : progressSteps.create('clear-text-clients-unknown', { server, problem }),
     ),

@@ -106,7 +106,7 @@ function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForw
 
 function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
   const unreachable = listUnreachableMembers(poll)
-  const { state = 'current', exposedTo: formerMembers = [] } = evaluateClusterKey(poll) ?? {}
+  const { state, exposedTo: formerMembers } = evaluateClusterKey(poll)
   const unrestarted = poll.reports.filter(({ outdated }) => outdated?.length).map(({ ip }) => ip)
   return [
     ...findCertificateWeaknesses(poll.reports, Date.now()),

@@ -19,7 +19,7 @@ export class TokenUseTracker {
   /** Fires when `poll` has work. */
   readonly added = new ChangeSignal()
   private readonly write: (edit: LastUseEdit) => Promise<unknown>
-  /** By token name. Kept while there is no master, or it is of an older release. */
+  /** By token name. Kept while there is no master. */
   private readonly unsaved = new Map<string, LastUseEdit['uses'][number]>()
   private readonly unaudited: TokenUseAggregator
 

@@ -22,7 +22,7 @@ interface SsoGrant {
   readonly revision: string
 }
 
-/** The tokens of earlier releases have no monitor ID, and those releases ignore it. */
+/** A token that a browser has kept from a release before 0.5.0 may have no monitor ID. */
 type Claim = readonly [
   user: string,
   until: number,
@@ -134,8 +134,7 @@ export class SessionManager {
   /** Records logouts, including those reported by peers. */
   addLogouts(logouts: readonly RevokedSession[], now: number): void {
     for (const logout of logouts) {
-      // Peers of earlier releases pass a logout on without its reason.
-      if (toSettledTime(now) < logout.until && this.loggedOut.get(logout.id)?.reason === undefined)
+      if (toSettledTime(now) < logout.until && !this.loggedOut.has(logout.id))
         this.loggedOut.set(logout.id, logout)
     }
   }

@@ -15,8 +15,7 @@ export interface ConsoleAccount {
   readonly user: string
   /** True if the role is `administrator`. */
   readonly administers: boolean
-  /** Absent while cts-auth of an earlier release still runs. */
-  readonly role?: UserRole | undefined
+  readonly role: UserRole
 }
 
 interface AcceptedLogin extends ConsoleAccount {

@@ -32,9 +32,9 @@ export async function servePeers(
   const server = createPeerServer(identity, state, {
     log,
     report: () => controller.report(),
-    clusterKey: (ip, protocol) => {
+    clusterKey: (ip) => {
       state.requireMember()
-      const sharedKeys = keys.share(ip, protocol)
+      const sharedKeys = keys.share()
       log.info(`sent the cluster secrets to ${ip}`)
       return sharedKeys
     },

@@ -8,10 +8,7 @@ import { unreachableReasons } from './unreachable-reasons.ts'
 
 const server = { server: safeNameSchema }
 
-/**
- * The reasons for the control loop's decisions, and for rejecting a proposal. Peers of protocol 1 match
- * some of this text; see protocol/legacy-reasons.ts.
- */
+/** The reasons for the control loop's decisions, and for rejecting a proposal. */
 export const controllerReasons = defineCatalog({
   starting: fixedMessage('starting'),
   /** The error from the last action, verbatim. */
@@ -32,13 +29,6 @@ export const controllerReasons = defineCatalog({
   ),
   'sentinel-slow': fixedMessage(
     'Sentinel was not started by cts-auth; setting its role polling interval to match the other Sentinels',
-  ),
-  'former-let-in': serverMessage(
-    (f) =>
-      `${f.server} runs protocol 1 (the first build of 0.1.0); enabling the legacy Redis login required for a switchover`,
-  ),
-  'former-shut-out': fixedMessage(
-    'no server runs protocol 1 (the first build of 0.1.0) any more; disabling the legacy Redis login',
   ),
 
   // Standalone server.
@@ -274,11 +264,6 @@ export const controllerReasons = defineCatalog({
   'key-applying': fixedMessage('updated the credentials of the running Redis and Sentinel'),
   'key-using': fixedMessage('all servers accept the new cluster key; now using it'),
   'key-dropping': fixedMessage('all servers use the new cluster key; the old one is no longer accepted'),
-  'key-old-release': serverMessage((f) => `waiting for ${f.server} to be upgraded`),
-  'key-legacy-redis': serverMessage(
-    (f) =>
-      `waiting for the Redis on ${f.server} to drop the login of protocol 1; if it is the master, run netq config ts step-down there`,
-  ),
   'key-removed-servers': defineMessage(
     { ...server, removedServers: nameListSchema },
     (f) => `waiting for the Sentinel on ${f.server} to forget ${joinWithAnd(f.removedServers)}`,

@@ -188,13 +188,13 @@ const unauthorized = {
   'reader-not-enrolled': defineMessage(
     { address: safeNameSchema },
     (f) =>
-      `Read access is limited to enrolled nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq accept agent <hostname>. Behind NAT, a node needs netq 0.2.0 or later and a unique hostname. Other clients need a token: netq add api-token <name>`,
+      `Read access is limited to enrolled nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq accept agent <hostname>. Behind NAT, a node needs a unique hostname. Other clients need a token: netq add api-token <name>`,
   ),
   'sites-need-identity': fixedMessage(
     'Only enrolled nodes and API tokens may query other sites, even if read access is open. On a node, check that its agent is connected: netq config show server',
   ),
   'reader-needs-token': fixedMessage(
-    'Read access is limited to API tokens. To create one, run on a telemetry server: netq add api-token <name>. Then enter it on the node: sudo netq config add api-token. A node with netq 0.1.0 cannot send a token: upgrade it, or run on a telemetry server: netq set read-access enrolled',
+    'Read access is limited to API tokens. To create one, run on a telemetry server: netq add api-token <name>. Then enter it on the node: sudo netq config add api-token',
   ),
 }
 
@@ -414,10 +414,6 @@ const conflicts = {
   'no-drill': fixedMessage('This server holds no restore drill. Nothing was changed'),
   'in-no-cluster': fixedMessage('the server is not a member of a cluster'),
   'not-taken-over': defineMessage({ problem: safeTextSchema }, (f) => f.problem),
-  'key-needs-upgrade': defineMessage(
-    { server: safeTextSchema },
-    (f) => `the cluster key has been rotated, which the release on ${f.server} does not support: upgrade it`,
-  ),
   'not-asked-for': fixedMessage('the change is no longer pending'),
 }
 

@@ -4,7 +4,7 @@ import { formatEngine, storeEngineSchema } from '../../cluster/definitions/engin
 import { formatAge } from '../text/format/duration.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
-import { nameListSchema, numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
+import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { formatSyncProgress, serverStatuses } from './server-status.ts'
 
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
@@ -145,11 +145,6 @@ export const healthReasons = defineCatalog({
   'path-blocked': defineMessage(
     { server: safeNameSchema, paths: blockedPathsSchema },
     (f) => `${f.server} is ${formatBlockedPaths(f.paths)}`,
-  ),
-  'paths-untested': defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `the paths from ${f.servers.join(' and ')} are untested, because an older release cannot test them`,
   ),
   'not-formed': defineMessage({ doing: controllerReasons.schema }, (f) => controllerReasons.format(f.doing)),
   'not-ok': defineMessage(

@@ -604,11 +604,6 @@ export const progressSteps = defineCatalog({
   'enrollment-lockout': fixedMessage(
     'New hosts will need an enrollment token or approval. Hosts that are already enrolled keep their access; to review them: netq show agents',
   ),
-  'agents-without-tls': defineMessage(
-    hosts,
-    (f) =>
-      `Locked out: the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot use TLS, and will stop reporting until upgraded.`,
-  ),
   'clear-text-clients': defineMessage(
     hosts,
     (f) =>
@@ -638,7 +633,7 @@ export const progressSteps = defineCatalog({
   'hosts-without-login': defineMessage(
     hosts,
     (f) =>
-      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Decommission any that is gone.`,
+      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Each needs a unique hostname, and TLS to the servers. Decommission any that is gone.`,
   ),
   'store-access-still-open': fixedMessage(
     'Store access is STILL OPEN: anyone with the key prefix can read and change telemetry. When that step is possible, run again: netq config ts harden',

@@ -174,7 +174,7 @@ export const queryWarnings = defineCatalog({
   'audit-incomplete': defineMessage(
     { servers: textListSchema },
     (f) =>
-      `Entries from ${f.servers.join(', ') || 'some servers'} may be missing: not replicated yet, or the server is unreachable or runs an older release. To check the servers: netq config ts show server`,
+      `Entries from ${f.servers.join(', ') || 'some servers'} may be missing: not replicated yet, or the server is unreachable. To check the servers: netq config ts show server`,
   ),
   'changes-cut': defineMessage(
     { time: timestamp },
@@ -532,7 +532,7 @@ export const queryWarnings = defineCatalog({
   'alerts-not-evaluated': defineMessage(
     { seconds: optionalField(numberFactSchema) },
     (f) =>
-      `NOT EVALUATED: ${f.seconds === undefined ? 'alerts have never been evaluated' : `alerts were last evaluated ${formatSeconds(f.seconds)} ago`}, so new faults are missing and listed ones may have ended. The notifier on the master evaluates them, from release 0.2.0. To check it: netq show channels`,
+      `NOT EVALUATED: ${f.seconds === undefined ? 'alerts have never been evaluated' : `alerts were last evaluated ${formatSeconds(f.seconds)} ago`}, so new faults are missing and listed ones may have ended. The notifier on the master evaluates them. To check it: netq show channels`,
   ),
   'alerts-incomplete': defineMessage(
     { problem: safeTextSchema },

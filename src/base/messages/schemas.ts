@@ -27,7 +27,7 @@ export const fieldMistakesSchema = z
   .max(1000)
   .readonly()
 
-/** A field that older versions omit, and that is validated separately if present. */
+/** A field that is validated separately, so that a value of another release does not fail the whole. */
 export const uncheckedField = z.unknown().optional()
 
 /** An enum that maps unknown values to undefined, so that newer versions can add values. */

@@ -137,7 +137,7 @@ const REMEDIES: Readonly<
   ],
   'backups-not-encrypted': ['weak', 'netq add backup-recipient <name> key <public-key>'],
   'unencrypted-backups-remain': ['weak', 'on each of them: netq config ts backup'],
-  'unencrypted-history-remains': ['weak', 'on each of them, with netq 0.3.0 or later: netq config ts backup'],
+  'unencrypted-history-remains': ['weak', 'on each of them: netq config ts backup'],
   'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
   'certificate-expiry': ['weak', 'on that server: netq config ts add certificate <file> key <key-file>'],
   'cluster-key-exposed': ['weak', 'netq config ts rotate key'],

@@ -12,7 +12,7 @@ export const formatSyncProgress = (percent: number, bytes: number | undefined): 
 /**
  * The values of the Status column of `show server`. Volatile facts are optional (see stripVolatileFacts).
  * This text must not change. It is the JSON value `status`, it appears as the state in event messages, and it
- * is the only form of a status in protocol 1 and in the rows that its servers stored.
+ * is the only form of a status in the rows that release 0.1.0 stored.
  */
 export const serverStatuses = defineCatalog({
   ok: fixedMessage('ok'),
@@ -145,7 +145,7 @@ export function toStatusSeverity(code: StatusCode): 0 | 1 | 2 | undefined {
   return TRANSIENT_CODES.has(code) ? 1 : 2
 }
 
-/** A status as sent between daemons: `status` is the text for older versions, and `state` is the value. */
+/** A status as sent between daemons: `state` is the value, and `status` its text. */
 interface EncodedStatus {
   readonly status: string
   readonly state?: unknown
@@ -156,18 +156,18 @@ export const encodeServerStatus = (status: ServerStatus) => ({
   state: status,
 })
 
-/** Decodes a status, falling back to its text if the sender is older or uses an unknown code. */
+/** Decodes a status, falling back to its text if the sender uses an unknown code. */
 export function decodeServerStatus({ status, state }: EncodedStatus): ServerStatus {
-  return serverStatuses.schema.safeParse(state).data ?? parseLegacyStatus(status)
+  return serverStatuses.schema.safeParse(state).data ?? parseStatusText(status)
 }
 
-/** Returns the status code of a stored row. Rows from protocol 1 have only the text. */
+/** Returns the status code of a stored row. Rows of release 0.1.0 have only the text. */
 export function decodeStatusCode(row: { readonly status: string; readonly code?: unknown }): StatusCode {
-  return serverStatuses.codes.find((code) => code === row.code) ?? parseLegacyStatus(row.status).code
+  return serverStatuses.codes.find((code) => code === row.code) ?? parseStatusText(row.status).code
 }
 
-/** Parses the text of a status from a version that had no status codes. */
-function parseLegacyStatus(text: string): ServerStatus {
+/** Parses the text of a status. */
+function parseStatusText(text: string): ServerStatus {
   const [, cause] = /^unreachable: (.*)$/s.exec(text) ?? []
   if (cause !== undefined)
     return serverStatuses.create('unreachable', {

@@ -2,7 +2,7 @@ import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { nameListSchema, numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 
-/** The reasons that a peer's report could not be fetched. */
+/** The reasons that a peer's report could not be fetched, or cannot be used. */
 export const unreachableReasons = defineCatalog({
   'not-asked': fixedMessage('not contacted yet'),
   'no-answer': defineMessage(
@@ -41,9 +41,14 @@ export const unreachableReasons = defineCatalog({
     (f) =>
       `it has not yet reached ${f.server} on port 9001, which it must do to verify a server whose source address is translated (NAT)`,
   ),
+  'release-too-old': defineMessage(
+    { server: safeNameSchema, version: safeNameSchema },
+    (f) =>
+      `${f.server} runs netq ${f.version}, which is too old to work with this server. Upgrade it. From a release before 0.5.0, stop all three servers and upgrade them, or upgrade to 0.5.0 first`,
+  ),
   /** A system or library error, verbatim. */
   failed: defineMessage({ problem: safeTextSchema }, (f) => f.problem),
-  /** Verbatim text from a peer that sends no codes. */
+  /** Verbatim text from a peer, whose code is of a later release. */
   said: defineMessage({ sentence: safeTextSchema }, (f) => f.sentence),
 })
 

@@ -2,6 +2,7 @@ import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import { isUnexpectedError } from '../../base/http/unexpected-error.ts'
 import { type ControllerReason, controllerReasons } from '../../base/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../base/messages/failover-causes.ts'
+import { unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
 import { ChangeSignal, waitForTrigger } from '../../base/platform/daemon/trigger.ts'
 import { describeUnexpectedError, errorMessage, type Logger } from '../../base/platform/log.ts'
 import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
@@ -9,7 +10,7 @@ import type { PeerPollResult, ServerReport } from '../definitions/server-report.
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { ActionExecutor } from './act/executor.ts'
 import type { KeyRotator } from './act/key-rotator.ts'
-import { collectReports } from './decide/cluster-facts.ts'
+import { collectReports, listUnsupportedPeers } from './decide/cluster-facts.ts'
 import { decideNextAction } from './decide/decide.ts'
 import { decideKeyStep } from './decide/key-rotation.ts'
 import {
@@ -359,6 +360,7 @@ export class ClusterController {
     this.selfReadAt = startedAt
     const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
     this.rest.observeOwn(mine, clock.monotonicNow())
+    this.logUnsupportedPeers(peers)
     this.finalizeProposal(mine, peers)
     this.paths.update(mine, peers)
     const seen = this.timers.buildView(self, mine, peers)
@@ -376,6 +378,13 @@ export class ClusterController {
     }
     this.observed.notify()
     return view
+  }
+
+  /** Logs those that the previous round did not find. */
+  private logUnsupportedPeers(peers: ControlDecisionInput['peers']): void {
+    const known = listUnsupportedPeers(this.lastObservation?.view.peers ?? new Map())
+    for (const { server, why } of listUnsupportedPeers(peers))
+      if (!known.some((peer) => peer.server === server)) this.deps.log.error(unreachableReasons.format(why))
   }
 
   private async writeHeartbeatIfDue(action: ControlAction, view: ControlDecisionInput): Promise<void> {

@@ -39,7 +39,7 @@ export const engineConflictSchema = z.object({
 export const formatEngineConflict = ({ server, engine, master, masterEngine }: EngineConflict): string =>
   `${server} runs ${formatEngine(engine)}, which cannot load a full sync from ${formatEngine(masterEngine)} on ${master}`
 
-/** The part of a server's report that names its engine. It has none while Redis is down, or before 0.3.0. */
+/** The part of a server's report that names its engine. It has none while Redis is down. */
 export interface EngineReport {
   readonly redis?: { readonly engine?: StoreEngine }
 }

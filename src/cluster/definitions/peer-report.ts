@@ -1,10 +1,19 @@
 import { z } from 'zod'
 import { type ControllerReason, controllerReasons } from '../../base/messages/controller-reasons.ts'
-import { idSchema, optionalField, safeTextSchema, uncheckedField } from '../../base/messages/schemas.ts'
-import { formatLegacyReason, parseLegacyReason } from '../../base/protocol/legacy-reasons.ts'
-import { PROTOCOL_VERSIONS, resolveProtocolVersion } from '../../base/protocol/version.ts'
+import {
+  idSchema,
+  ipSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+  uncheckedField,
+  validateWithSchema,
+} from '../../base/messages/schemas.ts'
+import { unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
+import { isSupportedProtocol } from '../../base/protocol/version.ts'
 import {
   membershipSchema,
+  type PeerPollResult,
   type ProposalRejection,
   reportFieldsSchema,
   type ServerReport,
@@ -14,9 +23,9 @@ import {
  * The wire format of a server report (cluster/definitions/server-report.ts), compatible with other versions.
  */
 
-/** Decodes a reason, falling back to its text if the peer sent no code or an unknown one. */
+/** Decodes a reason, falling back to its text if the code is of a later release. */
 function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {
-  return controllerReasons.schema.safeParse(reason).data ?? parseLegacyReason(sentence)
+  return controllerReasons.schema.safeParse(reason).data ?? controllerReasons.create('said', { sentence })
 }
 
 /** A server sends at most the list of its current cluster and that of a cluster dissolved on it. */
@@ -26,41 +35,48 @@ const refusal = z
   .object({ id: idSchema, sentence: safeTextSchema, reason: uncheckedField })
   .transform(({ id, ...encoded }) => ({ id, reason: decodeReason(encoded) }))
 
-/** On the wire `doing` is text, for older versions, and `reason` has the same information as a value. */
+/** On the wire `doing` is text, for a release that lacks the code, and `reason` is the same as a value. */
 export const serverReportSchema = reportFieldsSchema
   .extend({
-    protocol: uncheckedField,
     doing: safeTextSchema,
     refusal: optionalField(refusal),
     reason: uncheckedField,
-    ownAdmin: optionalField(z.boolean()),
+    // Release 0.5.0 leaves the IPv6 addresses out of `policed`.
     policedWithIpv6: reportFieldsSchema.shape.policed,
   })
-  .transform(({ doing, reason, protocol, ownAdmin, policedWithIpv6, ...rest }) => ({
+  .transform(({ doing, reason, policedWithIpv6, ...rest }) => ({
     ...rest,
     ...(policedWithIpv6 ? { policed: policedWithIpv6 } : {}),
-    protocol: resolveProtocolVersion(protocol, ownAdmin === true),
     doing: decodeReason({ sentence: doing, reason }),
   })) satisfies z.ZodType<ServerReport>
+
+/** What the report of every release has. The rest is validated only if its protocol is supported. */
+export const reportEnvelopeSchema = z.looseObject({
+  ip: ipSchema,
+  version: safeNameSchema,
+  protocol: uncheckedField,
+})
+
+/** Returns a peer's report, or why its release cannot be used. Throws if the report is invalid. */
+export function decodeServerReport(
+  server: string,
+  body: z.infer<typeof reportEnvelopeSchema>,
+): PeerPollResult {
+  const { ip, version, protocol } = body
+  if (ip !== server) throw new Error(`${server} returned a status report for a different server, ${ip}`)
+  if (!isSupportedProtocol(protocol))
+    return { unreachable: unreachableReasons.create('release-too-old', { server, version }) }
+  return { report: validateWithSchema(serverReportSchema, body, `${server} sent an invalid report`) }
+}
 
 /** Encodes a report for peers and for JSON output. */
 export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): object {
   return {
     ...rest,
-    // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
-    ...(rest.protocol >= PROTOCOL_VERSIONS.localAdministration ? { ownAdmin: true } : {}),
-    ...encodePolicing(rest.policed),
-    doing: formatLegacyReason(doing),
+    doing: controllerReasons.format(doing),
     reason: doing,
     ...(refusal ? { refusal: encodeRefusal(refusal) } : {}),
   }
-}
-
-/** Versions without IPv6 support reject a whole report that has an IPv6 address in `policed`. */
-function encodePolicing(policed: ServerReport['policed']): object {
-  if (!policed?.held.some((ip) => ip.includes(':'))) return {}
-  const held = policed.held.filter((ip) => !ip.includes(':'))
-  return { policed: { ...policed, held }, policedWithIpv6: policed }
 }
 
 function encodeRefusal({ id, reason }: ProposalRejection): object {

@@ -9,7 +9,7 @@ import {
 } from '../../base/messages/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 import { type DeliveryRecord, SEVERITIES } from '../../notifier/definitions/notifications.ts'
-import { serverReportSchema } from './peer-report.ts'
+import { reportEnvelopeSchema } from './peer-report.ts'
 import { RESTORE_STAGING_STEPS, STAGING_REDIS_COMMANDS } from './restore-staging.ts'
 
 /**
@@ -25,7 +25,7 @@ export const PEER_PORT = 9001
  * JSON. This is how a server learns that it was replaced, or that HA was turned off, while it was down.
  */
 export const MEMBERSHIPS_HEADER = 'x-netq-lists'
-/** Request header with the sender's announced address, which NAT may hide. Older releases omit it. */
+/** Request header with the sender's announced address, which NAT may hide. */
 export const SENDER_HEADER = 'netq-sender'
 
 /** Single-line text from an event, which is displayed, logged and forwarded. */
@@ -106,9 +106,9 @@ const keyring = z.object({
 
 export const peerResponseSchemas = {
   acceptLoss: z.object({ archive: z.exactOptional(safeTextSchema) }),
-  report: serverReportSchema,
-  /** `key` is the cluster's first key. Before protocol 6 there is no other, and no keyring. */
-  join: z.object({ key: clusterKey, keyring: z.exactOptional(keyring) }),
+  report: reportEnvelopeSchema,
+  /** `key` is the cluster's first key. */
+  join: z.object({ key: clusterKey, keyring }),
   vote: z.object({ granted: z.boolean() }),
   done: z.object({}),
   /** The current settings, a version conflict, or an acknowledgment. */
@@ -124,7 +124,7 @@ export const peerResponseSchemas = {
     z.object({
       counts: z.array(z.tuple([z.int(), z.int()])).max(100_000),
       upTo: z.number(),
-      /** Absent if the peer's release ignores `gauges` in the request. */
+      /** Repeats `gauges` of the request. Without it, release 0.5.0 ignores the counts of gauges. */
       gauges: z.exactOptional(z.boolean()),
     }),
   ]),
@@ -149,11 +149,10 @@ export const peerResponseSchemas = {
 
 /** The schemas of the peer requests that have a body. */
 export const peerRequestSchemas = {
-  /** Servers before protocol 6 do not send their version. */
-  join: z.object({ protocol: counterSchema.default(0) }),
+  /** Release 0.5.0 shares a rotated key only with a server that states its protocol. */
+  join: z.object({ protocol: counterSchema }),
   vote: z.object({ epoch: counterSchema }),
-  /** Protocol 1 sends no epoch. */
-  failover: z.object({ epoch: counterSchema.default(0) }),
+  failover: z.object({ epoch: counterSchema }),
   cancel: z.object({ id: idSchema }),
   trust: z.object({ server: ipSchema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
   takeOver: z.object({ offset: z.int().min(0) }),
@@ -165,7 +164,7 @@ export const peerRequestSchemas = {
     z.object({ step: z.enum(RESTORE_STAGING_STEPS), id: idSchema }),
     z.object({
       writes: z.array(z.tuple([z.enum(STAGING_REDIS_COMMANDS), z.string()], z.string())).max(100_000),
-      id: idSchema.optional(),
+      id: idSchema,
     }),
   ]),
   /** Notifier reads and writes that a replica forwards to the master's store. */

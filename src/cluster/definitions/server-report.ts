@@ -89,7 +89,7 @@ const load = z.object({
 export type RedisReport = SchemaOutput<typeof redisReport>
 const redisReport = z.object({
   role: z.enum(['master', 'replica']),
-  /** Absent before release 0.3.0, and until Redis has loaded its data. */
+  /** Absent until Redis has loaded its data. */
   engine: optionalField(storeEngineSchema),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   follows: optionalField(safeNameSchema),
@@ -100,7 +100,7 @@ const redisReport = z.object({
   linkUp: z.boolean(),
   /**
    * True once the replica has connected to its master. Until then it has only its on-disk data. False again
-   * with `syncFailed`, which also keeps servers of earlier releases from choosing it.
+   * with `syncFailed`.
    */
   everLinked: z.boolean(),
   /** Time since the master last sent anything, which it does every second. Set while the link is up. */
@@ -110,8 +110,6 @@ const redisReport = z.object({
   loading: z.boolean(),
   /** True while the default Redis user is disabled, which is from startup until the data is loaded. */
   closed: optionalField(z.boolean()),
-  /** True if the legacy login is enabled, which a master of protocol 1 needs to switch over. */
-  letsFormerIn: optionalField(z.boolean()),
   /** Progress of a full sync, in percent. It stays 0 if the master does not announce the size. */
   syncing: optionalField(z.number()),
   /** The bytes that the running full sync has received, and all bytes from masters since Redis started. */
@@ -214,13 +212,13 @@ export const backupStatusSchema = z.object({
   since: z.number(),
   /** The time of the newest backup; absent if there is none. */
   last: optionalField(z.number()),
-  /** The newest history backup. Absent if the server has no history, or its release does not back it up. */
+  /** The newest history backup. Absent if the server has no history. */
   history: optionalField(z.object({ last: optionalField(z.number()) })),
   /** True if backups are made only on the master. */
   onMaster: optionalField(z.boolean()),
-  /** The number of store backups and safety copies that are not encrypted. Absent before protocol 6. */
+  /** The number of store backups and safety copies that are not encrypted. */
   unencrypted: optionalField(z.number()),
-  /** The number of history backups that are not encrypted. Absent if the release encrypts none. */
+  /** The number of history backups that are not encrypted. */
   unencryptedHistory: optionalField(z.number()),
 })
 
@@ -254,14 +252,16 @@ const redisProcesses = z
 export const reportFieldsSchema = z.object({
   ip: ipSchema,
   version: safeNameSchema,
+  /** See base/protocol/version.ts. */
+  protocol: counterSchema,
   fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
   certificate: optionalField(z.string().max(4000)),
-  /** The certificate of the console. Absent in protocol 1, which uses the peer certificate. */
+  /** The certificate of the console. Absent if it could not be written. */
   doorFingerprint: optionalField(safeNameSchema),
   /** The operator's HTTPS certificate. Absent if the server uses a generated one. */
   installedCertificate: optionalField(certificateValiditySchema),
-  /** The server's clock when it built the report, in epoch milliseconds. Absent in protocol 1. */
+  /** The server's clock when it built the report, in epoch milliseconds. */
   clock: optionalField(z.number()),
   desired: optionalField(desiredConfig),
   proposal: optionalField(proposal),
@@ -291,8 +291,8 @@ export const reportFieldsSchema = z.object({
   /** The permission that keeps Redis from being started. */
   denied: optionalField(deniedFileSchema),
   unsaved: optionalField(unsavedData),
-  /** The other members' ports that this server cannot use. Absent before protocol 15, which tests none. */
-  blockedPaths: optionalField(blockedPathsSchema),
+  /** The other members' ports that this server cannot use. */
+  blockedPaths: blockedPathsSchema,
   sentinel: optionalField(sentinelReport),
   sentinelProblem: optionalField(safeTextSchema),
   /** Processes with the configuration of another netq version. They are restarted when that is safe. */
@@ -303,17 +303,16 @@ export const reportFieldsSchema = z.object({
   checksColdSeconds: optionalField(z.number()),
   /** The notifier's duties that fail or are not the master's, by the local store. Absent if that is down. */
   duties: optionalField(reportedDutiesSchema),
-  /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
+  /** The number of its audit entries that the cluster has not stored yet. */
   auditBacklog: optionalField(z.number()),
   /** Agents that keep asking this replica for the master, if any (cluster/health/searching-agents.ts). */
   searchingAgents: optionalField(searchingAgentsSchema),
   /** The process that hit its connection limit in the last few seconds. */
   refuses: optionalField(redisProcess),
   policed: optionalField(policingStatus),
-  /** Absent until cts-auth has checked the backups, and in versions that do not monitor them. */
+  /** Absent until cts-auth has checked the backups. */
   backups: optionalField(backupStatusSchema),
-  /** Absent before protocol 6. */
-  clusterKey: optionalField(clusterKeyReportSchema),
+  clusterKey: clusterKeyReportSchema,
   /** Console sessions that were logged out on any server. */
   loggedOut: optionalField(z.array(revokedSession).max(MAX_REVOKED_SESSIONS)),
   /** Present while this server rechecks the accounts of the console sessions that carry this ID. */
@@ -321,8 +320,6 @@ export const reportFieldsSchema = z.object({
 })
 
 export interface ServerReport extends SchemaOutput<typeof reportFieldsSchema> {
-  /** See base/protocol/version.ts. */
-  readonly protocol: number
   /** The reason for the control loop's latest decision, or the error that blocks it. */
   readonly doing: ControllerReason
   readonly refusal?: ProposalRejection

@@ -8,7 +8,7 @@ import {
 } from '../../detect/definitions/alerts/duties.ts'
 import { listEngineProblems } from '../definitions/engine-mix.ts'
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../definitions/health.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../definitions/path-problems.ts'
+import { listHiddenBlockedPaths } from '../definitions/path-problems.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
@@ -53,7 +53,6 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   // A large network takes minutes to load after each restart, which is no fault.
   const notes = [
     ...listDelays('checksColdSeconds').map((facts) => healthReasons.create('replica-checks-cold', facts)),
-    ...listUntestedPaths(servers, reports),
   ]
   // Scripts restart a server once this check passes, and a receiver's outage is no reason to wait.
   const dutyNotes = listDutyNotes(duties, writes.master, snapshot.now).filter(

@@ -55,8 +55,7 @@ const HELP = {
   agents_unacknowledged_batches:
     'Number of batches that the store has not acknowledged, on all agents that report it, as of their last heartbeats.',
   agents_unacknowledged_batches_max: 'Largest number of unacknowledged batches on a single agent.',
-  agents_backlog_unknown:
-    'Number of agents that do not report their unacknowledged batches, such as those before 0.3.0.',
+  agents_backlog_unknown: 'Number of agents that do not report their unacknowledged batches.',
   agents_limited: 'Number of agents whose updates are being rejected, by the limit reached.',
   channels_unreachable: 'Number of channels with an overdue notification that no server can deliver.',
   channels_handed_over: 'Number of channels to which a replica delivers in place of the master.',

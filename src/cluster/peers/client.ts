@@ -38,7 +38,7 @@ import {
   SENDER_HEADER,
   type SharedKeys,
 } from '../definitions/peer.ts'
-import { membershipListSchema } from '../definitions/peer-report.ts'
+import { decodeServerReport, membershipListSchema } from '../definitions/peer-report.ts'
 import type { PeerRoute } from '../definitions/peer-routes.ts'
 import { peerRoutes, redisRelayRoute } from '../definitions/peer-routes.ts'
 import type { ClusterMembership, PeerPollResult } from '../definitions/server-report.ts'
@@ -190,10 +190,7 @@ export class PeerClient {
 
   private async requestReport(ip: string, hooks: PeerRequest): Promise<PeerPollResult> {
     try {
-      const report = await this.request(ip, peerRoutes.report, hooks)
-      if (report.ip !== ip)
-        throw new Error(`${ip} returned a status report for a different server, ${report.ip}`)
-      return { report }
+      return decodeServerReport(ip, await this.request(ip, peerRoutes.report, hooks))
     } catch (error) {
       return toUnreachable(error)
     }

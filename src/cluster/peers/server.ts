@@ -72,7 +72,7 @@ const PROPOSED_SERVER_PATHS: readonly string[] = Object.values<PeerRoute>(peerRo
 /** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
   report(): Promise<ServerReport>
-  clusterKey(ip: string, protocol: number): SharedKeys
+  clusterKey(ip: string): SharedKeys
   vote(ip: string, epoch: number): boolean
   /** Makes the local Sentinel replace the master `ip`, in an epoch above `epoch`. */
   failover(ip: string, epoch: number): Promise<void>
@@ -171,17 +171,11 @@ export function createPeerServer(
   server.addHook('preClose', async () => {
     for (const socket of relayed) socket.destroy()
   })
-  server.setErrorHandler(async (error, request, reply) => {
+  server.setErrorHandler(async (error, _, reply) => {
     const known = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
     const problem =
       known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, handlers.log) : known
-    if (request.headers.accept === PROBLEM_CONTENT_TYPE)
-      return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
-    // Older releases understand only these two statuses and a plain-text message.
-    return reply
-      .code(problem.status === 403 ? 403 : 409)
-      .type('text/plain')
-      .send(problem.detail)
+    return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   })
   /** Registers a route. A handler without a result responds with an empty object. */
   const serve = <R extends Route & Pick<PeerRoute, 'method'>>(
@@ -200,7 +194,7 @@ export function createPeerServer(
     })
   }
   serve(peerRoutes.report, async () => encodeServerReport(await handlers.report()))
-  serve(peerRoutes.join, ({ protocol }, { ip }) => handlers.clusterKey(ip, protocol))
+  serve(peerRoutes.join, (_, { ip }) => handlers.clusterKey(ip))
   serve(peerRoutes.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
   serve(peerRoutes.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
   serve(peerRoutes.failover, async ({ epoch }, { ip }) => {

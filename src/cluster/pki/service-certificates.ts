@@ -1,12 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { chmodSync, existsSync, statSync } from 'node:fs'
+import { chmodSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { readRedisAccount, readServiceAccount } from '../../base/platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { HTTPS_CERT_SUBJECT, HTTPS_SERVER_NAME, REDIS_CERT_SUBJECT } from '../definitions/connection-stats.ts'
-import { formatIdentityPem, type ServerTlsIdentity } from './identity.ts'
+import type { ServerTlsIdentity } from './identity.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 
 const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
@@ -60,12 +60,9 @@ function isSignedBy(
 
 /**
  * Ensures that netqd and the console have a key and certificate issued by this identity, in one file that the
- * service group can read. Nodes get this certificate. It is not reissued when the server's names change,
- * because a node of protocol 1 pins it instead of its issuer.
- *
- * A server upgraded from the first build of 0.1.0 keeps presenting its identity until an operator removes
- * that file, because nodes of that build accept nothing else. Call this before `ensureRedisCertificate`.
- * @param warn called after a repair or a failure, and while the services hold the identity key
+ * service group can read. Nodes get this certificate, and pin its issuer. It is kept when the server's names
+ * change.
+ * @param warn called after a repair or a failure
  * @param names the DNS names and IP addresses of a new certificate
  * @returns the certificate's SHA-256 fingerprint, or undefined if the file could not be written
  */
@@ -75,11 +72,10 @@ export function ensureHttpsCertificate(
   warn: (message: string) => void = () => {},
   names: readonly string[] = [HTTPS_SERVER_NAME],
 ): string | undefined {
-  const identityPem = formatIdentityPem(identity)
   let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
-    if (pem !== identityPem && !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
-      pem = isUpgradeFromFirstRelease(paths) ? identityPem : issueHttpsPem(paths, identity, names)
+    if (!isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
+      pem = issueHttpsPem(paths, identity, names)
       writeHttpsPem(paths, paths.httpsCertificate, pem, warn)
     }
     chmodSync(paths.identityKey, 0o600)
@@ -90,22 +86,7 @@ export function ensureHttpsCertificate(
     )
     return undefined
   }
-  if (pem === identityPem)
-    warn(
-      "netqd and the console use this server's identity key, because nodes running protocol 1 require it. " +
-        `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
-    )
   return new X509Certificate(pem).fingerprint256
-}
-
-/** That release made the key group-readable and issued no certificates; the mode alone proves nothing. */
-function isUpgradeFromFirstRelease({
-  identityKey,
-  httpsCertificate,
-  storeCertificate,
-}: InstallPaths): boolean {
-  const isGroupReadable = (statSync(identityKey).mode & 0o040) !== 0
-  return isGroupReadable && !existsSync(httpsCertificate) && !existsSync(storeCertificate)
 }
 
 /**

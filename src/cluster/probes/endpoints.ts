@@ -33,7 +33,7 @@ export interface ProbeNode {
   readonly virtualAddresses?: ReadonlySet<string>
   /** Bridges without an uplink. */
   readonly hostOnlyBridges?: ReadonlySet<string>
-  /** The address from which the agent connects. Undefined for an older agent, which cannot probe. */
+  /** The address from which the agent connects. Undefined if it reports none, and so cannot probe. */
   readonly agentAddress: string | undefined
 }
 

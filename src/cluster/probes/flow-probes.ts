@@ -5,7 +5,6 @@ import {
   MAX_FLOW_PROBES,
   toPairKey,
 } from '../../agent/definitions/probe-assignment.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../query/definitions/store-reader.ts'
@@ -22,7 +21,6 @@ export async function selectFlowProbes(
   endpoints: ReadonlyMap<string, readonly Endpoint[]>,
 ): Promise<Map<string, FlowProbe[]>> {
   const ring = agents
-    .filter(({ info }) => (info.protocol ?? 0) >= PROTOCOL_VERSIONS.flows)
     .map((agent) => ({ agent, digest: hash('sha1', agent.hostname) }))
     .sort((a, b) => (a.digest < b.digest ? -1 : 1))
   const probes = new Map<string, FlowProbe[]>()

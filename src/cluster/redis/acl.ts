@@ -3,7 +3,6 @@ import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../
 import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import {
   ADMIN_USER,
-  LEGACY_ADMIN_USER,
   NOTIFIER_USER,
   READER_USER,
   REPLICA_USER,
@@ -75,7 +74,7 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
   ]
 }
 
-/** The control keys that the ingest functions read, in this release and in the libraries of older masters. */
+/** The control keys that the ingest functions read. */
 const INGEST_CONTROL_KEYS = ['cluster', 'enrolment', 'enrolment-tokens', 'probes']
 
 /** Enough to find the master, and to be told by netq_hello that a login is required. */
@@ -116,15 +115,6 @@ export function buildAgentAcl(prefix: string, hostname: string, passwordHash: st
 
 export function buildPollerAcl(prefix: string, passwordHashes: readonly string[]): string[] {
   return ['reset', 'on', ...passwordHashes.map((hash) => `#${hash}`), ...listIngestRights(prefix)]
-}
-
-/** The login that a master of protocol 1 needs for a switchover; enabled only while one is a member. */
-export function buildLegacyAdminAcl(secrets: ClusterSecrets): string[] {
-  return formatUser(
-    LEGACY_ADMIN_USER,
-    [hashPassword(secrets.legacyAdmin)],
-    'resetchannels -@all +info +replicaof',
-  ).split(' ')
 }
 
 export function buildSentinelAcl(secrets: ClusterSecrets, admin: string): string[] {

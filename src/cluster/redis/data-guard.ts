@@ -36,7 +36,7 @@ import { testDisk } from './disk-test.ts'
 
 /** Reading gigabytes takes longer than the control loop may block. */
 const MAX_INSPECTION_WAIT_MS = 5000
-/** The highest version that a report may carry, so that servers of release 0.4.0 wait too. */
+/** The highest version that a report may carry. */
 const UNKNOWN_DEBT: OwedData = { epoch: 2 ** 48, marker: 2 ** 48, isUnknown: true }
 /** Redis converts this file into its directory. The manual restore of a backup uses that. */
 const SINGLE_AOF_FILE = 'appendonly.aof'

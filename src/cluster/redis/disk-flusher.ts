@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { untilAborted } from '../../base/platform/daemon/background-loop.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { flushAof, readReplicationPosition, verifyAof } from '../../store/aof/flush.ts'
 import { AofFlushError } from '../../store/aof/flush-error.ts'
 import { AOF_DIRECTORY } from '../../store/aof/format.ts'
@@ -142,22 +141,14 @@ export class DiskFlusher {
     const results = await Promise.allSettled(flushes)
     if (results.some(({ status }) => status === 'rejected')) this.deps.onUnconfirmed?.()
     await waitForMajority(flushes)
-    const isOnAll = results.length > 1 && results.every((r) => r.status === 'fulfilled' && r.value)
+    const isOnAll = results.length > 1 && results.every(({ status }) => status === 'fulfilled')
     await callStoreFunction(redis, 'netq_flushed', ...heartbeat, isOnAll ? 'all' : 'majority')
   }
 
-  /**
-   * Returns one promise per server. It yields false for a server of an earlier release, which cannot confirm
-   * anything. Such a server counts toward a majority, or a rolling upgrade would block all settings.
-   */
-  private startFlushes(position: ReplicationPosition): Promise<boolean>[] {
-    const { listPeers, findReport, flushPeer } = this.deps
-    const flush = async (ip: string) => {
-      if ((findReport(ip)?.protocol ?? Number.POSITIVE_INFINITY) < PROTOCOL_VERSIONS.diskFlush) return false
-      await flushPeer(ip, position)
-      return true
-    }
-    return [this.flushLocal(position).then(() => true), ...listPeers().map(flush)]
+  /** Returns one promise per server, with this one first. */
+  private startFlushes(position: ReplicationPosition): Promise<void>[] {
+    const { listPeers, flushPeer } = this.deps
+    return [this.flushLocal(position), ...listPeers().map((ip) => flushPeer(ip, position))]
   }
 }
 

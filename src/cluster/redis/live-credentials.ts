@@ -8,8 +8,7 @@ import {
   SENTINEL_MASTER_NAME,
   SENTINEL_USER,
 } from '../../store/client/constants.ts'
-import { buildStoreKeys } from '../../store/client/keys.ts'
-import { buildDefaultUserAcl, listPasswordHashes } from './acl.ts'
+import { listPasswordHashes } from './acl.ts'
 
 /* Reads and changes the credentials of a running Redis or Sentinel. */
 
@@ -54,21 +53,8 @@ export async function planCredentialChanges(
 }
 
 async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<Command[]> {
-  const commands: Command[] = []
   const [, masterauth] = (await admin.config('GET', 'masterauth')) as string[]
-  if (masterauth !== secrets.replica) commands.push(['CONFIG', 'SET', 'masterauth', secrets.replica])
-  // Release 0.1.0 let the default user read every control key, and a master's Redis outlives an upgrade.
-  if ((await readUser(admin, 'default')).keys?.includes(`${secrets.prefix}c:*`))
-    commands.push(['ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets)])
-  // Releases before 0.3.0 denied Sentinel this command (see acl.ts).
-  if ((await readUser(admin, SENTINEL_USER)).commands?.includes('+failover') === false)
-    commands.push(['ACL', 'SETUSER', SENTINEL_USER, '+failover'])
-  // They also had no baseline for the notifier to write, and those before 0.5.0 no cable balances.
-  const { baseline, cableBalances } = buildStoreKeys(secrets.prefix)
-  const notifier = await readUser(admin, NOTIFIER_USER)
-  for (const pattern of [`~${baseline}`, `~${cableBalances('*')}`])
-    if (notifier.keys?.includes(pattern) === false) commands.push(['ACL', 'SETUSER', NOTIFIER_USER, pattern])
-  return commands
+  return masterauth === secrets.replica ? [] : [['CONFIG', 'SET', 'masterauth', secrets.replica]]
 }
 
 /** Setting a password makes Sentinel reconnect. Only `sentinel-pass` can be read back, so it is set last. */

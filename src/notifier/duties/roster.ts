@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { ChangeSignal } from '../../base/platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
-import { ALERTS_DUTY, type DutyRecord } from '../../detect/definitions/alerts/duties.ts'
+import type { DutyRecord } from '../../detect/definitions/alerts/duties.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { locateDuty, readDutyTexts } from '../../store/read/duties.ts'
@@ -173,22 +173,20 @@ export class DutyRoster {
 
   private async read(store: StoreHandle, seat: Seat, duties: readonly Duty[]): Promise<void> {
     const { redis, keys } = store
-    const [texts, [revision, ...pulses]] = await Promise.all([
+    const [texts, pulses] = await Promise.all([
       readDutyTexts(
         store,
         duties.map(({ name }) => name),
       ),
-      redis.hmget(keys.alerting, 'revision', ...seat.members.map((server) => `pulse ${server}`)),
+      redis.hmget(keys.alerting, ...seat.members.map((server) => `pulse ${server}`)),
     ])
     const now = this.deps.getTime()
     for (const duty of duties) this.adopt(duty, texts.get(duty.name)!, seat)
-    // A master's notifier of an earlier release holds no duty, and shows that it lives by storing alerts.
-    const masterPulse = this.duties.get(ALERTS_DUTY)?.record?.reign === seat.reign ? '' : revision
     for (const duty of duties) {
       const { record } = duty
       // The pulse of another process on the holder's server says nothing about this duty.
       const holderPulse = record && pulses.find((pulse) => pulse?.startsWith(`${record.process} `))
-      const pulse = record?.reign === seat.reign ? holderPulse : masterPulse
+      const pulse = record?.reign === seat.reign ? holderPulse : ''
       duty.observePulse(`${seat.reign} ${pulse}`, now)
     }
   }

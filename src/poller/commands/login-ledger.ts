@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { isMissingFunction } from '../../base/messages/write-errors.ts'
 import { waitForReplicaAck } from '../../store/client/replication.ts'
 import type { MasterHandle } from '../master-link.ts'
 import { expireAttempts, type LoginAttempt, loginAttemptsSchema } from './login-budget.ts'
@@ -28,8 +27,6 @@ const replySchema = z.tuple([z.enum(['OK', 'STALE']), z.string(), z.number(), z.
 /** Counts the attempts of all pollers, on the master. */
 export class StoredLoginLedger implements LoginLedger {
   private readonly getMaster: () => MasterHandle | undefined
-  /** For a master of 0.3.0, which has no count. Its successor receives this one. */
-  private readonly unstored = new MemoryLoginLedger()
   /** The credentials whose last write may be on the master alone. The next edit repeats it. */
   private readonly unreplicated = new Set<string>()
   /** Edits of one poller take turns, because they would only make each other stale. */
@@ -40,12 +37,7 @@ export class StoredLoginLedger implements LoginLedger {
   }
 
   update(credentialId: string, edit: AttemptsEdit): Promise<void> {
-    const done = this.queue
-      .then(() => this.updateOnMaster(credentialId, edit))
-      .catch((error: Error) => {
-        if (!isMissingFunction(error.message)) throw error
-        return this.unstored.update(credentialId, edit)
-      })
+    const done = this.queue.then(() => this.updateOnMaster(credentialId, edit))
     this.queue = done.catch(() => {})
     return done
   }
@@ -59,9 +51,7 @@ export class StoredLoginLedger implements LoginLedger {
     for (let reply = await call(); ; ) {
       const [, text, now, clusterSize] = reply
       const stored = loginAttemptsSchema.parse(JSON.parse(text))
-      const unstored = this.unstored.attempts.get(credentialId) ?? []
-      const all = new Map([...stored, ...unstored].map((attempt) => [attempt.id, attempt]))
-      const next = JSON.stringify(edit(expireAttempts([...all.values()], now), now))
+      const next = JSON.stringify(edit(expireAttempts(stored, now), now))
       if (next !== text || this.unreplicated.has(credentialId)) {
         this.unreplicated.add(credentialId)
         reply = await call(text, next)
@@ -71,7 +61,6 @@ export class StoredLoginLedger implements LoginLedger {
           throw new Error('no replica has acknowledged the write')
         this.unreplicated.delete(credentialId)
       }
-      this.unstored.attempts.delete(credentialId)
       return
     }
   }

@@ -10,14 +10,14 @@ export const clearTextErrors = {
     'clear-text-needs': defineMessage(
       { servers: textListSchema },
       (f) =>
-        `Cannot require TLS until all servers are healthy and support TLS: ${joinWithAnd(f.servers)} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
+        `Cannot require TLS until all servers are healthy and support TLS: ${joinWithAnd(f.servers)} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
     ),
   }),
 }
 
 export const clearTextResults = {
   'clear-text-refused': fixedMessage(
-    'TLS is required (clear text is refused). Servers and agents that still use clear text switch to TLS within seconds. Agents that use protocol 1 (the first build of 0.1.0) cannot report.',
+    'TLS is required (clear text is refused). Servers and agents that still use clear text switch to TLS within seconds.',
   ),
   'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',

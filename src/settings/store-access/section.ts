@@ -14,7 +14,7 @@ import type { ScalarSettingHooks } from '../framework/server/section.ts'
 import { listUnreachableMembers } from '../read-access/section.ts'
 import { REVOKED_OWNER } from './schema.ts'
 
-/** Lists the hosts whose agent has stored no login: it is of an older release, or has no secret or no TLS. */
+/** Lists the hosts whose agent has stored no login: it has no secret or no TLS. */
 export async function listHostsWithoutLogin(store: StoreHandle): Promise<string[]> {
   const { redis, keys } = store
   const [hosts, owners, logins] = await Promise.all([

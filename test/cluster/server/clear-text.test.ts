@@ -71,9 +71,7 @@ test('refusing clear text moves running servers and agents to TLS, and locks out
     expect(config).toMatch(/^tls-replication yes$/m)
   }
   const detail = await cluster.netq('ts01', 'config', 'ts', 'show', 'server', cluster.addresses[1]!)
-  expect(detail.out).toMatch(
-    /^Clear text +refused: protocol 1 agents \(the first build of 0\.1\.0\) cannot connect$/m,
-  )
+  expect(detail.out).toMatch(/^Clear text +refused$/m)
   // A new node without any pins can still connect.
   const root = join(cluster.folder, 'agents', 'fresh')
   const { agent, pause } = createSyntheticAgent({

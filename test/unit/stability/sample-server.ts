@@ -177,7 +177,6 @@ export function writeSampleFiles(paths: InstallPaths): void {
 function createMasterReport(now: number): ServerReport {
   const redis = asMaster({
     closed: false,
-    letsFormerIn: false,
     tls: true,
     onlyTls: false,
     memoryFull: true,

@@ -26,12 +26,12 @@ function readIdleTimeoutMs({ NETQ_IDLE_SECONDS: text }: NodeJS.ProcessEnv): numb
   return 1000 * Number(text) || Number.POSITIVE_INFINITY
 }
 
-/** Parses `<name>=<descriptor>,...`. Release 0.4.0 passes the bare descriptor of its unix socket. */
+/** Parses `<name>=<descriptor>,...`. */
 function parseDescriptors(text = ''): Map<string, number> {
   const entries = text.split(',').filter((entry) => entry !== '')
   return new Map(
     entries.map((entry) => {
-      const [fd, name = UNIX_LISTENER] = entry.split('=').reverse()
+      const [name = '', fd] = entry.split('=')
       return [name, Number(fd)]
     }),
   )

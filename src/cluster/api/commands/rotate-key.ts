@@ -1,7 +1,7 @@
 import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
-import { collectKeyedMembers, evaluateClusterKey } from '../../control/decide/key-rotation.ts'
+import { collectOrderedMembers, evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import { type ClusterPollResult, createDeadlineCheck, pollClusterFor } from '../core/cluster-poll.ts'
 import { findNonConvergenceReason } from '../core/convergence.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
@@ -13,8 +13,6 @@ const ROTATION_TIMEOUT_MS = 20_000
 const OPERATOR_GRACE_MS = 3000
 const OPERATOR_REASON_CODES: ReadonlySet<ControllerReason['code'] | undefined> = new Set([
   'waiting-for-server',
-  'key-old-release',
-  'key-legacy-redis',
   'key-step-failed',
 ])
 
@@ -26,8 +24,8 @@ export async function rotateClusterKey(deps: AdminCommandDeps, output: EmitProgr
   let isInGracePeriod = createDeadlineCheck(OPERATOR_GRACE_MS)
   let reason: ControllerReason | undefined
   for await (const poll of pollClusterFor(deps, ROTATION_TIMEOUT_MS)) {
-    const { state, key, waitsFor } = evaluateClusterKey(poll)!
-    const { order, members } = collectKeyedMembers(poll)
+    const { state, key, waitsFor } = evaluateClusterKey(poll)
+    const { order, members } = collectOrderedMembers(poll)
     const keys = members.map(({ clusterKey }) => clusterKey)
     const isComplete = members.length === order.length
     if (isComplete && keys.every(({ next, serial }) => (next?.serial ?? serial) > replacedSerial))

@@ -20,7 +20,7 @@ import {
   toServersJson,
 } from '../../control/observe/server-status-table.ts'
 import { listEngineProblems } from '../../definitions/engine-mix.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../../definitions/path-problems.ts'
+import { listHiddenBlockedPaths } from '../../definitions/path-problems.ts'
 import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
@@ -106,10 +106,9 @@ export async function renderServerStatus(
   const keyStatus = evaluateClusterKey(poll)
   const clusterKey = toClusterKeyJson(keyStatus, now)
   const engineProblems = localReport.desired?.formed ? listEngineProblems(rows, collectReports(poll)) : []
-  const untestedPaths = localReport.desired?.formed ? listUntestedPaths(rows, collectReports(poll)) : []
   const isDrill = localReport.redis?.isDrill === true
   const drill = isDrill ? [healthReasons.create('holds-drill')] : []
-  const warnings = [...drill, ...engineProblems, ...listHiddenBlockedPaths(rows), ...untestedPaths]
+  const warnings = [...drill, ...engineProblems, ...listHiddenBlockedPaths(rows)]
     .map((reason) => `WARNING: ${healthReasons.format(reason)}.\n`)
     .join('')
   if (request.address === undefined) {
@@ -179,7 +178,7 @@ async function readRoles(deps: LocalStoreDeps): Promise<StoredRoles> {
     return new Map(
       Object.entries(hash).map(([ip, text]) => {
         const { role, since } = parseStoredRole(text)
-        // Older releases did not record `changed`, so fall back to the role's own timestamp.
+        // The store of an older release lacks `changed` until the next change.
         return [ip, { role, since: Number(changed ?? since) }]
       }),
     )
@@ -189,20 +188,15 @@ async function readRoles(deps: LocalStoreDeps): Promise<StoredRoles> {
 }
 
 /** Formats the line `Cluster key` of `show server <ip>`: that server's key, and any pending rotation. */
-function formatClusterKey(
-  { clusterKey }: ServerReport,
-  status: ClusterKeyStatus | undefined,
-  now: number,
-): string {
-  if (!clusterKey) return "the cluster's first; this server's release cannot rotate it"
+function formatClusterKey({ clusterKey }: ServerReport, status: ClusterKeyStatus, now: number): string {
   const { id, at } = clusterKey
   const age = at === undefined ? 'never rotated' : `rotated ${formatAge(Math.max(0, now - at))} ago`
-  return `${id}, ${age}${status && status.state !== 'current' ? `; ${formatPendingRotation(status)}` : ''}`
+  return `${id}, ${age}${status.state !== 'current' ? `; ${formatPendingRotation(status)}` : ''}`
 }
 
 /** Formats the footer of `show server`. Returns '' unless a rotation is held up. */
-const formatRotationFooter = (status: ClusterKeyStatus | undefined): string =>
-  status?.waitsFor ? `\nCluster key: ${stripPeriod(formatPendingRotation(status))}.\n` : ''
+const formatRotationFooter = (status: ClusterKeyStatus): string =>
+  status.waitsFor ? `\nCluster key: ${stripPeriod(formatPendingRotation(status))}.\n` : ''
 
 function formatPendingRotation({ state, exposedTo, waitsFor }: ClusterKeyStatus): string {
   const exposure = exposedTo.length > 0 ? ` (still known to the former ${exposedTo.join(' and ')})` : ''
@@ -211,8 +205,7 @@ function formatPendingRotation({ state, exposedTo, waitsFor }: ClusterKeyStatus)
 }
 
 /** Returns the JSON key `clusterKey` of `show server`. Times are in seconds. */
-function toClusterKeyJson(status: ClusterKeyStatus | undefined, now: number): object | null {
-  if (!status) return null
+function toClusterKeyJson(status: ClusterKeyStatus, now: number): object {
   const { state, key, exposedTo, waitsFor } = status
   return {
     id: key.id,

@@ -6,10 +6,8 @@ import {
   writeSecrets,
   writeServiceSecrets,
 } from '../../../base/config/secrets.ts'
-import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { quarantineFile } from '../../../base/platform/files.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import type { SharedKeys } from '../../definitions/peer.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
 
@@ -55,7 +53,7 @@ export class ClusterKeyStore {
   /** Replaces all keys with those of the cluster that this server joins. */
   join({ key, keyring }: SharedKeys): void {
     this.replace(key)
-    if (keyring) this.update(toLocalKeyring(keyring, this.keyring))
+    this.update(toLocalKeyring(keyring, this.keyring))
   }
 
   /** Replaces all keys with this first key. */
@@ -65,11 +63,8 @@ export class ClusterKeyStore {
     this.keyring = createKeyring(firstKey)
   }
 
-  /** Returns the keys for another member. Throws ApiError if its release could not log in with them. */
-  share(server: string, protocol: number): SharedKeys {
-    const { active, next } = this.keyring
-    if (protocol < PROTOCOL_VERSIONS.accessControl && (next ?? active).serial > 0)
-      throw new ApiError(apiErrors.create('key-needs-upgrade', { server }))
+  /** Returns the keys for another member. */
+  share(): SharedKeys {
     return { key: this.secrets.firstKey, keyring: toSharedKeyring(this.keyring) }
   }
 }

@@ -2,11 +2,11 @@ import type { ClusterSecrets } from '../../../base/config/secrets.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../base/messages/failover-causes.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
 import { getBoundAddress } from '../../../base/platform/net/server-addresses.ts'
-import { LEGACY_ADMIN_USER, REDIS_PORT, REPLICA_USER } from '../../../store/client/constants.ts'
+import { REDIS_PORT, REPLICA_USER } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { PingConnection } from '../../../store/client/ping-connection.ts'
 import type { ProposalRejection } from '../../definitions/server-report.ts'
-import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
+import { buildDefaultUserAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
 import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
@@ -120,10 +120,6 @@ export class ActionExecutor {
       case 'enable-clients':
         this.redisLauncher.resetLoadState()
         return this.enableClients(view)
-      case 'set-legacy-login':
-        return action.enabled
-          ? this.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(this.secrets))
-          : this.call('ACL', 'DELUSER', LEGACY_ADMIN_USER)
       case 'promote':
         await this.collectVotes(action.epoch, view)
         return this.promote(MASTER_CHANGE_CAUSES.election)
@@ -154,7 +150,7 @@ export class ActionExecutor {
       case 'prioritize':
         return this.call('CONFIG', 'SET', 'replica-priority', String(action.priority))
       case 'switch-over':
-        return this.switchover.demote(action.to, view)
+        return this.switchover.demote(action.to)
       case 'finish-switchover':
         // Set the cause first: the Sentinels switch even if a response times out.
         this.promotionCause = MASTER_CHANGE_CAUSES.switchover

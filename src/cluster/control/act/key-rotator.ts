@@ -121,7 +121,7 @@ export class KeyRotator {
   private async fetchKey(from: string): Promise<void> {
     const { keys, peers } = this.deps
     const { key, keyring } = await requireAddressDependency(peers).clusterKey(from)
-    if (key !== keys.secrets.firstKey || !keyring) throw new Error(`${from} sent the key of another cluster`)
+    if (key !== keys.secrets.firstKey) throw new Error(`${from} sent the key of another cluster`)
     keys.update(toLocalKeyring(keyring, keys.keyring))
   }
 
@@ -187,8 +187,7 @@ export class KeyRotator {
   }
 }
 
-/** Lists the processes that respond. Those of protocol 1 have other users, and are left as they are. */
+/** Lists the processes that respond. */
 function listServices(running: RunningServices): Service[] {
-  if (running.redis?.letsFormerIn) return []
   return (['redis', 'sentinel'] as const).filter((service) => running[service] !== undefined)
 }

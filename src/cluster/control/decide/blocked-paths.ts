@@ -13,7 +13,7 @@ import type { ControlDecision, ControlDecisionInput } from './types.ts'
  */
 
 const isPortBlocked = (from: ServerReport, to: string, ...ports: readonly number[]): boolean =>
-  from.blockedPaths?.some(({ server, port }) => server === to && ports.includes(port)) === true
+  from.blockedPaths.some(({ server, port }) => server === to && ports.includes(port))
 
 /** True if `from` cannot connect to the Redis of `to`, as a replica or an agent must. */
 export const isRedisBlocked = (from: ServerReport, to: string): boolean =>
@@ -30,7 +30,7 @@ export const findBlockedSource = (ip: string, reports: Iterable<ServerReport>): 
 export function listPathsTo(ip: string, reports: ReportsByAddress): BlockedPath[] {
   return [...reports.values()]
     .toSorted((a, b) => (a.ip < b.ip ? -1 : 1))
-    .flatMap(({ ip: source, blockedPaths = [] }) =>
+    .flatMap(({ ip: source, blockedPaths }) =>
       blockedPaths.filter(({ server }) => server === ip).map((path) => ({ ...path, server: source })),
     )
 }
@@ -42,8 +42,7 @@ export function listPathsTo(ip: string, reports: ReportsByAddress): BlockedPath[
  */
 export function isSentinelBypassed(members: ReportsByAddress, master: string | undefined): boolean {
   const [a, b, third] = [...members.values()].filter(({ ip }) => ip !== master)
-  if (!a?.redis?.everLinked || !b?.redis?.everLinked || third || !a.blockedPaths || !b.blockedPaths)
-    return false
+  if (!a?.redis?.everLinked || !b?.redis?.everLinked || third) return false
   const isEitherBlocked = (port: number) => isPortBlocked(a, b.ip, port) || isPortBlocked(b, a.ip, port)
   return isEitherBlocked(REDIS_PORT) && !isEitherBlocked(PEER_PORT)
 }
@@ -73,7 +72,7 @@ export function findReachableSuccessor(
 ): ServerReport | undefined {
   const reports = order.flatMap((ip) => members.get(ip) ?? []).filter(({ redis }) => redis)
   const [master, rival] = reports.filter(({ redis }) => redis!.role === 'master')
-  if (!master?.blockedPaths || rival) return undefined
+  if (!master || rival) return undefined
   const replicas = reports.filter((report) => report !== master)
   // A replica whose cts-auth is restarting cannot report whether its path works.
   const hasUnknownReplica = filterResponsiveReplicas(master.redis!.replicas).some(
@@ -94,7 +93,7 @@ function needsRelay(
   members: ReportsByAddress,
   order: readonly string[],
 ): boolean {
-  if (master.redis?.role !== 'master' || !master.blockedPaths) return false
+  if (master.redis?.role !== 'master') return false
   const hasDirectReplica = filterResponsiveReplicas(master.redis.replicas).some(
     ({ ip }) => !members.get(ip)?.redis?.isRelayed,
   )

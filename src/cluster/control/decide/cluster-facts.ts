@@ -26,6 +26,14 @@ export function collectReports({ mine, peers }: Observations): Map<string, Serve
 export const getUnreachableReason = (seen: PeerPollResult | undefined): UnreachableReason =>
   seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
 
+/** Lists the peers that respond, but whose release is too old for their reports to be used. */
+export const listUnsupportedPeers = (
+  peers: Observations['peers'],
+): { readonly server: string; readonly why: UnreachableReason }[] =>
+  [...peers]
+    .map(([server, seen]) => ({ server, why: getUnreachableReason(seen) }))
+    .filter(({ why }) => why.code === 'release-too-old')
+
 /**
  * Returns the master's clock at the time of the reports, in Unix milliseconds. Heartbeat ages must use this
  * clock, because the servers' clocks can differ arbitrarily. Falls back to the reporting server's clock.

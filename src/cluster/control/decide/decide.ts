@@ -36,7 +36,7 @@ import {
   hasSwitchedOverToSelf,
 } from './reconfigure.ts'
 import { decidePreRestoreCopy, decideStandaloneRestore } from './restore.ts'
-import { decideLegacyAdminAccess, decideRollingRestart } from './rolling-restart.ts'
+import { decideRollingRestart } from './rolling-restart.ts'
 import {
   decideDisagreeingSentinelRestart,
   decideStaleSentinelRestart,
@@ -177,7 +177,6 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
 
   const maintenance =
     decideRetry(view) ??
-    decideLegacyAdminAccess(view, members, order) ??
     decideTlsMode(view, members.get(master ?? '')?.redis, members) ??
     decideStaleSentinelRestart(view, members, order, master) ??
     decideDisagreeingSentinelRestart(view, members, sentinelMaster) ??

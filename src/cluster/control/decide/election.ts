@@ -1,9 +1,9 @@
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import type { ServerReport } from '../../definitions/server-report.ts'
 import { findBlockedSource, isSentinelBypassed } from './blocked-paths.ts'
 import {
   findHighestEpoch,
   listMasters,
+  listUnsupportedPeers,
   noAction,
   quorumSize,
   type ReportsByAddress,
@@ -85,6 +85,9 @@ export function decideElection(
   }
   const [previousMaster] = listMasters(reports)
   if (previousMaster !== undefined) return noAction('former-master', { server: previousMaster })
+  // It is alive, and may be the master or have the newest data.
+  const [unsupported] = listUnsupportedPeers(view.peers)
+  if (unsupported) return noAction('waiting-for-server', unsupported)
   if (view.leaderlessMs < ELECTION_DELAY_MS) return noAction('leaderless')
   if (present.length < quorumSize(order.length))
     return noAction('waiting-for-majority', { present: present.length, servers: order.length })
@@ -154,8 +157,7 @@ const hasConfirmedData = (replicas: readonly ServerReport[], members: ReportsByA
 
 /** True if these replicas elect a successor themselves when they lose their master. */
 export const canElectSuccessor = (replicas: readonly ServerReport[]): boolean =>
-  replicas.length > 1 &&
-  replicas.every(({ protocol, redis }) => protocol >= PROTOCOL_VERSIONS.replicaElection && redis?.everLinked)
+  replicas.length > 1 && replicas.every(({ redis }) => redis?.everLinked)
 
 /**
  * Returns the replica that takes over, or undefined to leave the choice to Sentinel. The other replica
@@ -169,8 +171,7 @@ function findSuccessor(replicas: readonly ServerReport[], order: readonly string
 
 /**
  * Returns the server with the newest data. Among equals it prefers one that the others can connect to, then
- * the one that the most can sync from, and then the server list order. A release that reports no engine goes
- * by the order alone, so it keeps a tie that it wins that way, and is given no other.
+ * the one that the most can sync from, and then the server list order.
  */
 function chooseMaster(
   candidates: readonly ServerReport[],
@@ -180,17 +181,12 @@ function chooseMaster(
   const [first, ...others] = candidates.toSorted((a, b) => (isRankedHigher(a, b, counters, order) ? -1 : 1))
   const equals = others.filter(
     ({ redis, sentinel }) =>
-      redis!.engine &&
       !redis!.loading &&
       (sentinel || !first!.sentinel) &&
       counters.every((name) => redis![name] === first!.redis![name]),
   )
   const ranked = sortByCompatibility([first!, ...equals], candidates)
-  // All candidates must reach the same choice, so the paths count only if all of them know this rule.
-  const reachable = candidates.every(({ blockedPaths }) => blockedPaths)
-    ? ranked.find(({ ip }) => findBlockedSource(ip, candidates) === undefined)
-    : undefined
-  return reachable ?? ranked[0]!
+  return ranked.find(({ ip }) => findBlockedSource(ip, candidates) === undefined) ?? ranked[0]!
 }
 
 /** True if this replica has voted, or its Sentinel knows `promoted`, in a later epoch than its master's. */

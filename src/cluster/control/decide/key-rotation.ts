@@ -14,7 +14,6 @@ const toReason = controllerReasons.create
 const DEPARTURE_GRACE_MS = 3000
 
 type Observations = Pick<ControlDecisionInput, 'mine' | 'peers'>
-type KeyedReport = ServerReport & { readonly clusterKey: ClusterKeyReport }
 
 /** One step of a rotation. The `do` value prefixes the step's log line. */
 export type KeyAction =
@@ -41,8 +40,8 @@ export interface KeyDecision {
 export function decideKeyStep(view: ControlDecisionInput, main: ControlAction): KeyDecision | undefined {
   const { mine, self } = view
   const key = mine.clusterKey
-  if (!key || (main.do !== 'nothing' && main.do !== 'heartbeat')) return undefined
-  const { order, members } = collectKeyedMembers(view)
+  if (main.do !== 'nothing' && main.do !== 'heartbeat') return undefined
+  const { order, members } = collectOrderedMembers(view)
   // Catching up waits for nothing: a server restored with an old key is unhealthy until it has the new one.
   const ahead = members.find(({ clusterKey }) => isNewer(getNewestKey(clusterKey), getNewestKey(key)))
   if (ahead)
@@ -76,12 +75,10 @@ export interface ClusterKeyStatus {
   readonly waitsFor?: ControllerReason
 }
 
-/** Returns undefined only if this server reports no key. */
-export function evaluateClusterKey(seen: Observations): ClusterKeyStatus | undefined {
-  const { members } = collectKeyedMembers(seen)
+export function evaluateClusterKey(seen: Observations): ClusterKeyStatus {
+  const { members } = collectOrderedMembers(seen)
   const keys = members.map(({ clusterKey }) => clusterKey)
-  const [key] = keys.toSorted((a, b) => (isNewer(a, b) ? -1 : 1))
-  if (!key) return undefined
+  const key = keys.toSorted((a, b) => (isNewer(a, b) ? -1 : 1))[0] ?? seen.mine.clusterKey
   const exposedTo = listExposures(members)
   const isDue = exposedTo.length > 0 || keys.some(({ isRequested }) => isRequested)
   const isUnfinished = members.some(isRotating) || keys.some(({ id }) => id !== key.id)
@@ -93,15 +90,15 @@ export function evaluateClusterKey(seen: Observations): ClusterKeyStatus | undef
   return { state: isUnfinished ? 'rotating' : 'due', key, exposedTo, ...(waitsFor ? { waitsFor } : {}) }
 }
 
-/** Returns the server list, and the reports of its members that have a keyring. */
-export function collectKeyedMembers(seen: Observations): {
+/** Returns the server list, and the reports of its members. */
+export function collectOrderedMembers(seen: Observations): {
   order: readonly string[]
-  members: KeyedReport[]
+  members: ServerReport[]
 } {
   const { mine } = seen
   const order = mine.desired?.formed ? mine.desired.order : [mine.ip]
   const reports = collectMemberReports(seen).set(mine.ip, mine)
-  const members = order.map((ip) => reports.get(ip)).filter((r): r is KeyedReport => !!r?.clusterKey)
+  const members = order.flatMap((ip) => reports.get(ip) ?? [])
   return { order, members }
 }
 
@@ -109,10 +106,8 @@ export function collectKeyedMembers(seen: Observations): {
 function findRotationBlocker(seen: Observations): ControllerReason | undefined {
   const { mine, peers } = seen
   const { desired } = mine
-  if (!desired?.formed) {
-    if (mine.redis?.letsFormerIn) return toReason('key-legacy-redis', { server: mine.ip })
+  if (!desired?.formed)
     return mine.redis?.role === 'master' ? undefined : toReason('key-unhealthy', { server: mine.ip })
-  }
   const { order, generation } = desired
   const reports = collectMemberReports(seen)
   for (const server of order) {
@@ -120,12 +115,10 @@ function findRotationBlocker(seen: Observations): ControllerReason | undefined {
     const polled = peers.get(server)
     if (!report && polled && 'report' in polled) return toReason('not-here-yet', { server })
     if (!report) return toReason('waiting-for-server', { server, why: getUnreachableReason(polled) })
-    if (!report.clusterKey) return toReason('key-old-release', { server })
     if (report.desired?.generation !== generation) return toReason('list-not-everywhere', { server })
   }
   for (const server of order) {
-    const { redis, sentinel, outdated } = reports.get(server)!
-    if (redis?.letsFormerIn) return toReason('key-legacy-redis', { server })
+    const { sentinel, outdated } = reports.get(server)!
     // A Sentinel sends its password to every server that it tracks.
     const removedServers = listRemovedServers(sentinel, order)
     if (removedServers.length > 0) return toReason('key-removed-servers', { server, removedServers })
@@ -137,7 +130,7 @@ function findRotationBlocker(seen: Observations): ControllerReason | undefined {
 }
 
 /** Finds a member that has not completed the step that another has. Steps run in lockstep. */
-function findLaggingMember(members: readonly KeyedReport[]): KeyedReport | undefined {
+function findLaggingMember(members: readonly ServerReport[]): ServerReport | undefined {
   const keys = members.map(({ clusterKey }) => clusterKey)
   return members.find(
     ({ clusterKey: key }) =>
@@ -152,9 +145,9 @@ const getNewestKey = (key: ClusterKeyReport): KeyIdentity => key.next ?? key
 const isNewer = (a: KeyIdentity, b: KeyIdentity) =>
   a.serial === b.serial ? a.id > b.id : a.serial > b.serial
 
-const isRotating = ({ clusterKey }: KeyedReport) =>
+const isRotating = ({ clusterKey }: ServerReport) =>
   clusterKey.next !== undefined || clusterKey.acceptsPrevious
 
-const listExposures = (members: readonly KeyedReport[]) => [
+const listExposures = (members: readonly ServerReport[]) => [
   ...new Set(members.flatMap(({ clusterKey }) => clusterKey.exposedTo)),
 ]

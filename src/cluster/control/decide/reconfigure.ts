@@ -222,9 +222,6 @@ function findJoinBlocker(
   const joining = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (joining === undefined) return undefined
   const observation = peers.get(joining)
-  // An older release could not log in with a rotated key.
-  const isTooOld = observation && 'report' in observation && !observation.report.clusterKey
-  if (isTooOld && (mine.clusterKey?.serial ?? 0) > 0) return toReason('key-old-release', { server: joining })
   const first = members.get(proposal.order[0]!)
   if (observation && 'report' in observation && isSyncIncompatible(observation.report, first))
     return toReason('engine-too-old', toEngineConflict(observation.report, first!))

@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import { isSyncIncompatible } from '../../definitions/engine.ts'
 import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
@@ -22,7 +21,7 @@ export function decideRollingRestart(
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
     if (report?.redis?.role !== 'replica') return undefined
     if (!report.outdated?.includes('redis') && !hasLostDirectory(report)) return undefined
-    return mayFailToSync(report, members.get(report.redis.follows ?? '')) ? undefined : 'redis'
+    return isSyncIncompatible(report, members.get(report.redis.follows ?? '')) ? undefined : 'redis'
   }
   const service = findDueService(self)
   if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined
@@ -33,36 +32,6 @@ export function decideRollingRestart(
 }
 
 const hasLostDirectory = ({ redis, unsaved }: ServerReport) => redis?.isDirectoryGone && unsaved?.needsRewrite
-
-/**
- * A master of release 0.2.0 may run a newer engine without reporting it. Earlier releases did not support
- * one, and their replicas must restart to move to their own user.
- */
-function mayFailToSync(replica: ServerReport, master: ServerReport | undefined): boolean {
-  if (master?.redis?.engine) return isSyncIncompatible(replica, master)
-  return replica.redis?.engine !== undefined && (master?.protocol ?? 0) >= PROTOCOL_VERSIONS.explicitVersion
-}
-
-/**
- * A master of protocol 1 switches over by logging in to the candidate's Redis. Upgraded servers allow that
- * login until all members are reachable and none runs that build.
- */
-export function decideLegacyAdminAccess(
-  { mine }: ControlDecisionInput,
-  members: ReportsByAddress,
-  order: readonly string[],
-): ControlDecision | undefined {
-  // A Redis started under protocol 1 already has this user as its administrator.
-  if (mine.outdated?.includes('redis')) return undefined
-  const legacy = [...members.values()].find(
-    ({ protocol }) => protocol < PROTOCOL_VERSIONS.localAdministration,
-  )
-  const isAllowed = mine.redis?.letsFormerIn === true
-  if (legacy && !isAllowed)
-    return toDecision({ do: 'set-legacy-login', enabled: true }, 'former-let-in', { server: legacy.ip })
-  if (legacy || !isAllowed || members.size < order.length) return undefined
-  return toDecision({ do: 'set-legacy-login', enabled: false }, 'former-shut-out')
-}
 
 export function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {
   const { redis, sentinel } = members.get(ip) ?? {}

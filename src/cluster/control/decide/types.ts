@@ -57,8 +57,6 @@ export type ControlAction =
   | { readonly do: 'form' }
   | { readonly do: 'join'; readonly member: string }
   | { readonly do: 'enable-clients' }
-  /** Enables or disables the login that a master of protocol 1 needs for a switchover. */
-  | { readonly do: 'set-legacy-login'; readonly enabled: boolean }
   /** Enables or disables TLS-only mode. */
   | { readonly do: 'refuse-clear-text'; readonly enabled: boolean }
   | { readonly do: 'promote'; readonly epoch: number }

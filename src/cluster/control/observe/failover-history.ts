@@ -118,8 +118,6 @@ export function toFailoverHistoryJson(changes: readonly MasterChange[]): object 
         epoch,
         gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
         stopSeconds: known?.stopped ? known.gap / 1000 : null,
-        // Legacy key of the first build of 0.1.0: milliseconds, and absent if unknown.
-        ...(known ? { gap: known.gap } : {}),
         exact: known?.exact ?? null,
         resent,
       }

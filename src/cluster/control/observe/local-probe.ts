@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis'
 import type { ServiceSupervisor } from '../../../base/platform/daemon/supervisor.ts'
 import { readIfRegularFile } from '../../../base/platform/files.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
-import { LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import type { RedisProcess } from '../../definitions/connection-stats.ts'
@@ -99,14 +99,13 @@ async function readRedisReport(
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port', 'masteruser')
   pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
-  pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
   const [results, engine] = await Promise.all([pipeline.exec(), readStoreEngine(redis)])
   const replies = (results ?? []).map(([error, value]) => {
     // While loading its data, Redis responds to INFO and rejects other commands.
     if (error && !error.message.startsWith('LOADING')) throw error
     return error ? undefined : value
   })
-  const [info, config, cluster, applied, legacyAdmin] = replies
+  const [info, config, cluster, applied] = replies
   const fields = new RedisInfo(info)
   onReply(fields)
   const master = fields.text('role') === 'master'
@@ -152,7 +151,6 @@ async function readRedisReport(
     loading,
     ...(syncFailed ? { syncFailed } : {}),
     ...(defaultUser.isDisabled ? { closed: true } : {}),
-    ...(legacyAdmin ? { letsFormerIn: true } : {}),
     offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
     replicas: fields.listOnlineReplicas(),
     minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),

@@ -1,5 +1,4 @@
 import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
-import { PROTOCOL_VERSIONS } from '../../../base/protocol/version.ts'
 import type { ServerReport } from '../../definitions/server-report.ts'
 import { collectReports } from '../decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
@@ -96,6 +95,5 @@ export class RestDetector {
   }
 }
 
-/** A server of an earlier release wakes no peer when it sees a change. */
-const isAtRest = ({ protocol, doing, proposal, redis }: ServerReport): boolean =>
-  protocol >= PROTOCOL_VERSIONS.wakeUps && RESTING_REASONS.includes(doing.code) && !proposal && !redis?.staged
+const isAtRest = ({ doing, proposal, redis }: ServerReport): boolean =>
+  RESTING_REASONS.includes(doing.code) && !proposal && !redis?.staged

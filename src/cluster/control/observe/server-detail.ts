@@ -11,6 +11,7 @@ import { encodeServerReport } from '../../definitions/peer-report.ts'
 import type {
   PeerPollResult,
   RedisReport,
+  SentinelReport,
   ServerReport,
   UnsavedData,
 } from '../../definitions/server-report.ts'
@@ -25,7 +26,7 @@ export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollRe
   if (!('report' in observation))
     return { ...common, unreachable: unreachableReasons.format(observation.unreachable) }
   const { certificate: _, redis, sentinel, ...report } = observation.report
-  const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
+  const replicas = redis?.replicas.map(({ lag, ...replica }) => ({ ...replica, lagSeconds: lag }))
   const wireReport = { ...encodeServerReport(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
   return {
     ...common,
@@ -38,11 +39,15 @@ export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollRe
         'validFrom',
         'validUntil',
       ]) as object),
-      // `noQuorumMs`, like `lag` above, is a legacy key of the first build of 0.1.0.
-      ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
+      ...(sentinel ? { sentinel: toSentinelJson(sentinel) } : {}),
     },
   }
 }
+
+const toSentinelJson = ({ noQuorumMs, ...sentinel }: SentinelReport): object => ({
+  ...sentinel,
+  noQuorumSeconds: noQuorumMs / 1000,
+})
 
 /**
  * Returns the output of `netq config ts show server <ip>` as label and value pairs, most important first.
@@ -94,8 +99,7 @@ export function buildServerDetail(
       ['Last heartbeat age', heartbeatAge],
       ['Batches applied', String(redis.applied)],
     )
-    if (redis.onlyTls)
-      rows.push(['Clear text', 'refused: protocol 1 agents (the first build of 0.1.0) cannot connect'])
+    if (redis.onlyTls) rows.push(['Clear text', 'refused'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = !redis.diskOk ? 'the last write failed' : report.unsaved ? 'incomplete' : 'ok'

@@ -150,7 +150,5 @@ it('more revocations than fit in one report all reach a peer, and keep their rea
     expect(issuer.listLogouts(now).length).toBeLessThanOrEqual(MAX_REVOKED_SESSIONS)
     peer.addLogouts(issuer.listLogouts(now), now)
   }
-  // As a peer of an earlier release passes it on.
-  peer.addLogouts([{ id: '0', until: 1e6 }], 0)
   expect(new Set(peer.listAllLogouts(0))).toEqual(new Set(logouts))
 })

@@ -108,7 +108,7 @@ it('leaves flow learning off if the answer is no', async () => {
   expect([status, listCommands(output)]).toEqual([0, ['set enrollment token', 'setup node']])
 })
 
-it.each(['agents-without-tls', 'readers-unknown'])('does not harden by default after %s', async (code) => {
+it.each(['anonymous-reader', 'readers-unknown'])('does not harden by default after %s', async (code) => {
   dryRunCodes.splice(2, 0, code)
   const { status, output } = await converse(['login? [y/N]', ''], ['Enter to skip):', '\x04'])
   expect(output).toMatch(new RegExp(`Step ${code}\\..*canceled`, 's'))

@@ -81,6 +81,17 @@ test("fetches a listed server's report and pins its certificate", async () => {
   expect(requests).toEqual(['GET /v1/report'])
 })
 
+test('does not use the report of a release that is too old, until that server is upgraded', async () => {
+  await start()
+  const upgraded = respond
+  respond = (reply) => reply.end(JSON.stringify({ ip: b, version: '0.4.0', protocol: 18 }))
+  expect(await client.report(b)).toEqual({
+    unreachable: unreachableReasons.create('release-too-old', { server: b, version: '0.4.0' }),
+  })
+  respond = upgraded
+  await expect.poll(() => client.report(b)).toMatchObject({ report: { ip: b } })
+})
+
 test('sends nothing to a server with a different certificate, but can read its fingerprint', async () => {
   state.setPin(b, peerIdentity.fingerprint)
   await start(other)

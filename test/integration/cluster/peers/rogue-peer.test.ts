@@ -218,12 +218,9 @@ test.each<[title: string, path: string, body: string, expected: RegExp]>([
     /^400 invalid peer request .*what/,
   ],
   ['a number as a statistics request', '/v1/stats', '7', /^400 invalid peer request/],
-  ['a join request to a non-member', '/v1/join', '{}', /^409 .* is not a member of a cluster/],
+  ['a join request to a non-member', '/v1/join', '{"protocol":23}', /^409 .* is not a member of a cluster/],
 ])('a peer sends %s: cts-auth rejects it with a reason and survives', async (_, path, body, pattern) => {
   respond = respondWith(report())
   expect(await sendAsRogue(path, body)).toMatch(pattern)
-  // Older releases expect plain text and status 409.
-  const legacyResponse = await sendAsRogue(path, body, '*/*')
-  expect(legacyResponse).toBe(`409 ${(await sendAsRogue(path, body)).slice(4)}`)
   expect((await server.services.running('cts-auth'))?.pid).toBe(pid)
 })

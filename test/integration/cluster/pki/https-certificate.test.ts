@@ -66,15 +66,11 @@ test('a write failure is a warning and does not stop cts-auth', () => {
   ])
 })
 
-test('a server upgraded from f0105f5 presents its identity, with a warning, until the file is removed', () => {
+test('the identity key that the first build of 0.1.0 left to the services is taken from them', () => {
+  start()
+  writeFileSync(paths.httpsCertificate, identity.key + identity.certificate)
   chmodSync(paths.identityKey, 0o640)
-  expect([start(), start()]).toEqual([identity.fingerprint, identity.fingerprint])
-  expect(modes()).toEqual([0o600, 0o640])
-  expect(warnings).toEqual(
-    Array(2).fill(expect.stringContaining(`remove ${paths.httpsCertificate} and restart cts-auth`)),
-  )
-  rmSync(paths.httpsCertificate)
   expect(start()).not.toBe(identity.fingerprint)
   expect(holdsIdentity()).toBe(false)
-  expect(warnings).toHaveLength(2)
+  expect(modes()).toEqual([0o600, 0o640])
 })

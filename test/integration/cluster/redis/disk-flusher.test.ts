@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { createLog } from '../../../../src/base/platform/log.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
 import { DiskFlusher } from '../../../../src/cluster/redis/disk-flusher.ts'
 import { UnsavedDataTracker } from '../../../../src/cluster/redis/unsaved-data.ts'
@@ -19,16 +18,15 @@ beforeEach(async () => {
 })
 
 /** Each peer is named after its behavior. */
-type Peer = 'confirms' | 'fails' | 'hangs' | 'is old'
+type Peer = 'confirms' | 'fails' | 'hangs'
 
 function createFlusher(peers: readonly Peer[], required: Peer[] = [], isDamaged = false): DiskFlusher {
-  const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
   return new DiskFlusher({
     local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
     unsaved: new UnsavedDataTracker(createLog('test', 'error'), () => performance.now()),
     prefix: () => store.secrets.prefix,
     listPeers: () => peers,
-    findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,
+    findReport: () => ({ redis: { role: 'master' } }) as ServerReport,
     listRequiredCopies: async () => required,
     isDamaged: () => isDamaged,
     async flushPeer(ip) {
@@ -43,8 +41,6 @@ test.each<[Peer[], number, number]>([
   [['confirms', 'confirms'], 7, 7],
   [['confirms', 'fails'], 7, 0],
   [['fails', 'fails'], 0, 0],
-  [['confirms', 'is old'], 7, 0],
-  [['is old', 'is old'], 7, 0],
 ])(
   'with the peers %j, agents see marker %i on a majority and %i on all',
   async (peers, onMajority, onAll) => {

@@ -37,15 +37,11 @@ test('dropping a key closes remote connections, even after an interrupted attemp
   expect(await admin.config('GET', 'masterauth')).toEqual(['masterauth', dropped.replica])
 })
 
-test('the key prefix gives no access to channel secrets, tokens or the audit log, even on a Redis started by 0.1.0', async () => {
+test('the key prefix gives no access to channel secrets, tokens or the audit log', async () => {
   const { admin, secrets } = store
   const control = `${secrets.prefix}c:`
   const anonymous = await store.as()
   await admin.hset(`${control}settings`, 'text', 'a webhook')
-  await admin.call('ACL', 'SETUSER', 'default', `%R~${control}*`)
-  expect(await anonymous.hget(`${control}settings`, 'text')).toBe('a webhook')
-
-  await applyCredentials('redis', admin, secrets, false)
   for (const name of ['settings', 'tokens', 'audit', 'notifications', 'checks', 'limits'])
     await expect(anonymous.hget(control + name, 'text'), name).rejects.toThrow('NOPERM')
   await expect(anonymous.hkeys(`${control}enrolment-tokens`)).rejects.toThrow('NOPERM')
@@ -69,14 +65,4 @@ async function promoteAsValkey900Sentinel() {
 
 test('the Sentinel of Valkey 9.0.0 may promote a replica', async () => {
   expect(await promoteAsValkey900Sentinel()).toBe('master')
-})
-
-test('a Redis started by 0.2.0 gets the permission that Valkey 9.0.0 needs, without a restart', async () => {
-  const { admin, secrets } = store
-  await admin.call('ACL', 'SETUSER', SENTINEL_USER, '-failover')
-  await expect(promoteAsValkey900Sentinel()).rejects.toThrow('EXECABORT')
-
-  await applyCredentials('redis', admin, secrets, false)
-  expect(await promoteAsValkey900Sentinel()).toBe('master')
-  expect((await planCredentialChanges('redis', admin, secrets)).commands).toEqual([])
 })

@@ -8,7 +8,6 @@ import { RECOVERED_MS, RETRY_MASTER_MS, SILENCE_MS } from '../../../../src/notif
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
-import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { readDuties } from '../../../../src/store/read/duties.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -222,30 +221,4 @@ test('a new master takes every duty at once', async () => {
   await advance(TICK_MS)
   expect(listSenders()).toEqual([C])
   expect(await notifiers.get(C)!.alerts.isHeld()).toBe(true)
-})
-
-describe('under a master of an earlier release', () => {
-  beforeEach(() => {
-    notifiers.delete(A)
-    reign = 'earlier'
-    answer = () => ({ kind: 'delivered' })
-  })
-
-  test('the replicas leave everything to its notifier while that stores alerts', async () => {
-    for (let i = 0; i < 6; i++) {
-      await redis.admin.hset(store.keys.alerting, 'revision', i)
-      await advance(5000)
-    }
-    expect(attempts).toEqual([])
-  })
-
-  test('the replicas send nothing while it has its own function library', async () => {
-    const library = "#!lua name=netq\nredis.register_function('netq_notified', function() end)"
-    await redis.admin.call('FUNCTION', 'LOAD', 'REPLACE', library)
-    await advance(3 * SILENCE_MS)
-    expect(attempts).toEqual([])
-    await loadLuaLibrary(redis.admin, redis.secrets.prefix)
-    await advance(2 * SILENCE_MS)
-    expect(listSenders()).toEqual([B])
-  })
 })

@@ -8,7 +8,6 @@ import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { POLLER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { startStore } from '../../../support/redis.ts'
 
 // Real Redis, and one gate for each run of a poller. The logins are fakes.
@@ -186,17 +185,6 @@ test('a result that no replica has acknowledged is not taken for stored when it 
   const before = await readOffset()
   await clear()
   expect(await readOffset()).toBeGreaterThan(before)
-})
-
-test('a poller counts alone under a master without the function, and then hands over its count', async () => {
-  const { prefix } = store.secrets
-  const older = buildLuaLibrary(prefix).replace(/^register\('netq_poller_logins'.*$/m, '')
-  await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', older)
-  const { logIn } = await startPoller()
-  expect(await logIn(accept)).toBe('accepted')
-  for (const outcome of ['refused', 'refused', 'refused', 'held']) expect(await logIn(refuse)).toBe(outcome)
-  await loadLuaLibrary(store.admin, prefix)
-  expect([await logIn(refuse), await (await startPoller()).logIn(refuse)]).toEqual(['held', 'held'])
 })
 
 test('a restore keeps the current count', async () => {

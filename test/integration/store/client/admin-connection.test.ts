@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { generateAdminPassword, readAdminPassword } from '../../../../src/base/config/secrets.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { buildLegacyAdminAcl } from '../../../../src/cluster/redis/acl.ts'
 import { connectAsAdmin } from '../../../../src/store/client/admin-connection.ts'
 import { LEGACY_ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -25,7 +24,7 @@ afterAll(async () => {
 const open = () => connectAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
 
 test('connects over TCP with the legacy credentials to a Redis started by build f0105f5', async () => {
-  await store.admin.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(store.secrets))
+  await store.admin.call('ACL', 'SETUSER', LEGACY_ADMIN_USER, 'on', `>${store.secrets.legacyAdmin}`, '+info')
   writeFileSync(paths.redisConfig, 'port 6379\n')
   const redis = await open()
   expect(await redis.info('server')).toMatch(/redis_version/)

@@ -12,13 +12,11 @@ import {
   toStatusSeverity,
 } from '../../../../src/base/messages/server-status.ts'
 import { unreachableReasons } from '../../../../src/base/messages/unreachable-reasons.ts'
-import { clusterViewSchema } from '../../../../src/cluster/definitions/cluster-view-schema.ts'
-import { peerResponseSchemas } from '../../../../src/cluster/definitions/peer.ts'
-import { encodeServerReport } from '../../../../src/cluster/definitions/peer-report.ts'
+import { encodeServerReport, serverReportSchema } from '../../../../src/cluster/definitions/peer-report.ts'
 import { A, B, C, member } from '../../../support/server/model/reports.ts'
 
 const roundTrip = (report: object) =>
-  parseJsonWithSchema(peerResponseSchemas.report, JSON.stringify(report), 'no report')
+  parseJsonWithSchema(serverReportSchema, JSON.stringify(report), 'no report')
 const waiting = controllerReasons.create('waiting-for-server', {
   server: C,
   why: unreachableReasons.create('no-answer', { server: C, ms: 1200 }),
@@ -26,7 +24,7 @@ const waiting = controllerReasons.create('waiting-for-server', {
 const refusal = { id: 'p', reason: controllerReasons.create('several-new') }
 const localReport = member(A, { doing: waiting, refusal })
 
-test('sends a reason as a value, with its text for older versions', () => {
+test('sends a reason as a value, with its text for a release that lacks the code', () => {
   const wire = encodeServerReport(localReport) as { doing: string; refusal: object }
   expect(wire.doing).toBe(`waiting for ${C}: cts-auth on ${C} did not respond within 1200 ms`)
   expect(wire.refusal).toMatchObject({
@@ -57,11 +55,10 @@ test.each([
     refusal: { id: 'p', sentence: refusal.sentence, ...extra },
   })
   expect(received.doing).toEqual(controllerReasons.create('said', { sentence: doing }))
-  // Fixed text is mapped back to its code.
-  expect(received.refusal).toEqual({ id: 'p', reason: controllerReasons.create('several-new') })
-  expect(roundTrip({ ...rest, doing: 'this server is the master' }).doing).toEqual(
-    controllerReasons.create('idle'),
-  )
+  expect(received.refusal).toEqual({
+    id: 'p',
+    reason: controllerReasons.create('said', { sentence: refusal.sentence }),
+  })
 })
 
 test('replaces control characters in facts from a peer', () => {
@@ -138,10 +135,4 @@ test('strips the volatile facts from a status', () => {
   ).toBe(`not heard by ${B}`)
   expect(strip(`not heard by ${B} for 1m:4s`)).toBe(`not heard by ${B}`)
   expect(strip('link down')).toBe('link down')
-})
-
-test('parses the cluster view of a cts-auth that predates status codes', () => {
-  const server = { server: A, role: 'master', status: 'no writes: no replica' }
-  const view = clusterViewSchema.parse({ self: A, formed: true, servers: [server] })
-  expect(view.servers[0]!.status).toEqual(serverStatuses.create('no-writes-replica'))
 })

@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
 import { SYSTEM_CLOCK } from '../../../../src/base/platform/clock.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { ClusterController } from '../../../../src/cluster/control/controller.ts'
 import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
 import { ClusterState } from '../../../../src/cluster/peers/cluster-state.ts'
@@ -193,11 +192,10 @@ describe('a replica of a healthy cluster', () => {
   const countPolls = () => requests.filter((request) => request === `report ${B}`).length
 
   /** Runs the loop until it would rest. */
-  async function settle(protocol = PROTOCOL_VERSION): Promise<void> {
+  async function settle(): Promise<void> {
     state.setDesired({ order: ORDER, clusterId: 'cluster', generation: 1, formed: true })
     reports = healthy(B)(A).map((report) => ({
       ...report,
-      protocol,
       doing: controllerReasons.create('replica'),
       redis: { ...report.redis!, markerTime: Date.now() },
     }))
@@ -209,7 +207,7 @@ describe('a replica of a healthy cluster', () => {
     })
     controller.start()
     await advance(5000)
-    expect(controller.restingView !== undefined).toBe(protocol === PROTOCOL_VERSION)
+    expect(controller.restingView).toBeDefined()
     requests = []
   }
 
@@ -217,12 +215,6 @@ describe('a replica of a healthy cluster', () => {
     await settle()
     await advance(30_000)
     expect(countPolls()).toBe(3)
-  })
-
-  test('keeps polling peers of a release that would not wake it', async () => {
-    await settle(PROTOCOL_VERSIONS.wakeUps - 1)
-    await advance(10_000)
-    expect(countPolls()).toBe(20)
   })
 
   test('wakes its peers within two seconds of a change of its own', async () => {

@@ -52,28 +52,20 @@ it('the plan of harden sums up the servers, and names each one that cannot tell'
     { server: '10.0.0.6', clearText: ['10.0.0.12'], anonymous: anonymous(60_000, 1000) },
     {
       server: '10.0.0.7',
-      clearTextProblem: 'it runs an older release',
-      anonymousProblem: 'it runs an older release',
+      clearTextProblem: 'cts-auth is not running',
+      anonymousProblem: 'cts-auth is not running',
     },
   ]
-  const hosts = [1, 2, 6].map((protocol) => ({
-    hostname: `leaf0${protocol}`,
-    protocol,
-    hasSecret: true,
-    isKnownByAddress: false,
-    source: undefined,
-  }))
   const parts = [
     findReaderLockouts(members, Date.parse('2026-01-01T12:00:00Z')),
-    findClearTextLockouts(hosts, members),
+    findClearTextLockouts(members),
   ]
   expect(parts.flatMap(({ found, unknown }) => [...found, ...unknown]).map(progressSteps.format)).toEqual([
     'Locked out: 10.0.0.99 is not recognized as an enrolled node, and sent 4 queries without a token, the last at 2026-01-01T11:59:59Z.',
     'To keep such a client working, enroll it, or give it a token: netq add api-token <name>',
     'Unknown: 10.0.0.6 knows its readers only since 2026-01-01T11:59:00Z, when its netqd started.',
-    'Unknown: 10.0.0.7 cannot list its anonymous readers: it runs an older release.',
-    'Locked out: the agent of leaf01 cannot use TLS, and will stop reporting until upgraded.',
+    'Unknown: 10.0.0.7 cannot list its anonymous readers: cts-auth is not running.',
     'Disconnected: 10.0.0.12 uses Redis in clear text. Agents that support TLS reconnect by themselves; other clients are locked out.',
-    'Unknown: 10.0.0.7 cannot list its clear-text clients: it runs an older release.',
+    'Unknown: 10.0.0.7 cannot list its clear-text clients: cts-auth is not running.',
   ])
 })

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readSecrets, readServiceSecrets } from '../../../../../src/base/config/secrets.ts'
 import { type InstallPaths, resolvePaths } from '../../../../../src/base/platform/paths.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../../src/base/protocol/version.ts'
 import { ClusterKeyStore, openKeyFiles } from '../../../../../src/cluster/control/act/cluster-key-store.ts'
 import {
   activateNextKey,
@@ -59,17 +58,11 @@ test('a joining server gets the current key and the prefix, and forgets both whe
   const member = openRotated()
   const otherPaths = resolvePaths(join(root, 'b'))
   const other = open(otherPaths)
-  other.join(member.share('10.0.0.8', PROTOCOL_VERSION))
+  other.join(member.share())
   expect(readSecrets(otherPaths)).toEqual(member.secrets)
   other.replace('ef'.repeat(32))
   expect(open(otherPaths).keyring.active.serial).toBe(0)
   expect(readSecrets(otherPaths)?.prefix).not.toBe(member.secrets.prefix)
-})
-
-test('a server of an older release gets the key only until the first rotation', () => {
-  const { localAdministration } = PROTOCOL_VERSIONS
-  expect(open().share('10.0.0.8', localAdministration).key).toBe(readSecrets(paths)?.key)
-  expect(() => openRotated().share('10.0.0.8', localAdministration)).toThrow(/10\.0\.0\.8 .* upgrade it/)
 })
 
 test('a corrupt keyring is set aside, and the first key is due for rotation', () => {

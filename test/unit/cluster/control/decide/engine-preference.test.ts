@@ -222,14 +222,6 @@ describe('a master with a newer engine', () => {
     const outdated = { [B]: { outdated: ['redis'] }, [C]: { outdated: ['redis'] } }
     expect(listActors('stop-redis', cluster(outdated, { ...MIXED, [C]: REDIS_8 }))).toEqual([C])
   })
-
-  test.each([
-    ['0.2.0, which may run it unreported', 7, []],
-    ['0.1.0, which cannot', 2, [B]],
-  ])('is assumed or not for a master of release %s', (_, protocol, restarted) => {
-    const changes = { [A]: { protocol }, [B]: { outdated: ['redis'] } }
-    expect(listActors('stop-redis', cluster(changes, { [B]: REDIS_7 }))).toEqual(restarted)
-  })
 })
 
 describe('a replica whose sync failed', () => {

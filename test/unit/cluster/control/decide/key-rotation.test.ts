@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
-import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import { decideKeyStep, evaluateClusterKey } from '../../../../../src/cluster/control/decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
 import type { ClusterKeyReport } from '../../../../../src/cluster/definitions/cluster-key.ts'
@@ -67,12 +66,6 @@ describe.each([exposed, accepting, using])('a rotation waits, and says why (%#)'
       `waiting for ${C}: cts-auth on ${C} is not running`,
     )
   })
-  test('while a member is older than protocol 6', () => {
-    expectWait(seeing({ [C]: { protocol: 2, clusterKey: undefined } }), `waiting for ${C} to be upgraded`)
-  })
-  test('while a Redis has the login of build f0105f5', () => {
-    expectWait(seeing({ [A]: { redis: asMaster({ letsFormerIn: true }) } }), 'step-down')
-  })
   test('while a Sentinel would send the new password to a removed server', () => {
     expectWait(seeing({ [B]: { sentinel: sentinel(A, { knows: [A, C, D] }) } }), `to forget ${D}`)
   })
@@ -87,15 +80,6 @@ describe.each([exposed, accepting, using])('a rotation waits, and says why (%#)'
 test('a key is never fetched from a removed server', () => {
   const removed = member(D, { clusterKey: key({ id: 'forged', serial: 9 }) })
   expect(decide(view([...reports(A, key()), removed]))).toBeUndefined()
-})
-
-test('a server of an older release is not admitted to a cluster whose key was rotated', () => {
-  const proposal = { id: 'p', order: [A, B, D], base: 1, at: 0 }
-  const rotated = reports(A, key({ serial: 1 }), { [A]: { proposal, greets: [D] } })
-  const joining = member(D, { protocol: 2, desired: undefined })
-  expect(decideNextAction(view([...rotated, joining])).reason).toEqual(
-    controllerReasons.create('key-old-release', { server: D }),
-  )
 })
 
 test('after HA is turned off, the former members get time to learn of it before the key is rotated', () => {

@@ -275,8 +275,6 @@ describe('a lost master', () => {
     how: 'refuses' | 'silent' | undefined,
     overrides: Parameters<typeof sentinel>[1] = {},
   ) => member(ip, { redis: lost(A, { lost: how }), sentinel: sentinel(A, overrides) })
-  /** A replica of a release that leaves the promotion to Sentinel. */
-  const released = (...args: Parameters<typeof detectedLoss>) => ({ ...detectedLoss(...args), protocol: 2 })
   const withData = (ip: string, data: Parameters<typeof lost>[1]) =>
     member(ip, { redis: lost(A, { lost: 'silent', ...data }), sentinel: sentinel(A) })
   const afterReset = { replicas: 0, masterDown: true }
@@ -304,8 +302,8 @@ describe('a lost master', () => {
       { code: 'replacing-there', facts: { server: A, by: B } },
     ],
     [
-      'is replaced through Sentinel if the other replica runs an earlier release',
-      view([detectedLoss(B, 'refuses'), released(C, 'refuses')], { away: [A] }),
+      'is replaced through Sentinel if the other replica has not replicated since it started',
+      view([detectedLoss(B, 'refuses'), withData(C, { everLinked: false })], { away: [A] }),
       { do: 'fail-over', from: A },
       'replacing-here',
     ],

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
-import { PROTOCOL_VERSIONS } from '../../../../../src/base/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
 import type { RedisReport } from '../../../../../src/cluster/definitions/server-report.ts'
@@ -95,36 +94,6 @@ describe('a rolling restart for outdated settings', () => {
   test('a Sentinel that cts-auth did not start gets the short INFO period', () => {
     const input = all(B, { [B]: { sentinel: sentinel(A, { slow: true }) } })
     expect(decideNextAction(input).action).toEqual({ do: 'tune-sentinel' })
-  })
-})
-
-describe('the switchover login for a member of build f0105f5', () => {
-  const legacy = { protocol: PROTOCOL_VERSIONS.initial } as const
-  const allowsLegacyLogin = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
-  test.each<readonly [string, ControlDecisionInput, ControlAction]>([
-    ['is enabled', view(healthy(A, { [A]: legacy })(B)), { do: 'set-legacy-login', enabled: true }],
-    [
-      'is disabled once there is no such member',
-      view(healthy(A, { [B]: allowsLegacyLogin(A) })(B)),
-      { do: 'set-legacy-login', enabled: false },
-    ],
-    [
-      'stays enabled while an unreachable server might be one',
-      view(healthy(A, { [B]: allowsLegacyLogin(A) })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
-      { do: 'nothing' },
-    ],
-    [
-      'is not enabled twice',
-      view(healthy(A, { [A]: legacy, [B]: allowsLegacyLogin(A) })(B)),
-      { do: 'nothing' },
-    ],
-    [
-      'is left alone on a Redis that was started by that build',
-      view(healthy(A, { [A]: { outdated: ['redis'], redis: asMaster({ letsFormerIn: true }) } })(A)),
-      { do: 'heartbeat', roles: { [A]: 'master', [B]: 'replica', [C]: 'replica' } },
-    ],
-  ])('%s', (_, input, action) => {
-    expect(decideNextAction(input).action).toEqual(action)
   })
 })
 

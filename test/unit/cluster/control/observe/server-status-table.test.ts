@@ -140,13 +140,6 @@ describe('the cluster check', () => {
     return [exit, ...reasons.slice(1).map(({ sentence }) => sentence)]
   }
 
-  test('shows the paths of an older release as untested, with the same exit status', () => {
-    expect(check({ [B]: { protocol: 14 } })).toEqual([
-      0,
-      `the paths from ${B} are untested, because an older release cannot test them`,
-    ])
-  })
-
   test('names a blocked path that a more urgent status hides', () => {
     const blockedPaths = [{ server: C, port: 6379, problem: 'large-packets' }]
     expect(check({ [B]: { blockedPaths }, [C]: { redis: following(A, { linkUp: false }) } })).toEqual([

@@ -1,5 +1,5 @@
-import { PROTOCOL_VERSION } from '../../../../../src/base/protocol/version.ts'
 import { PEER_PORT } from '../../../../../src/cluster/definitions/peer.ts'
+import { decodeServerReport } from '../../../../../src/cluster/definitions/peer-report.ts'
 import type { PeerPollResult, RedisReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import { verifyPeerCertificate } from '../../../../../src/cluster/peers/certificate-pinning.ts'
 import { PROMOTE_TIMEOUT_MS } from '../../../../../src/cluster/redis/switchover.ts'
@@ -59,6 +59,8 @@ export class FakePeerClient {
     } catch (error) {
       result = { unreachable: freeTextUnreachable((error as Error).message) }
     }
+    if ('report' in result && peer.process.server.isTooOld && !this.server.isTooOld)
+      result = decodeServerReport(ip, { ip, version: '0.4.0', protocol: 18 })
     const newer = peer.state
       .listsWithout(this.server.ip)
       .find(
@@ -85,7 +87,7 @@ export class FakePeerClient {
   clusterKey(ip: string) {
     return this.request(ip, ({ state, keys }) => {
       state.requireMember()
-      return keys.share(this.server.ip, PROTOCOL_VERSION)
+      return keys.share()
     })
   }
 

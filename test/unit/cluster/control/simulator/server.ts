@@ -33,6 +33,8 @@ export class ModelServer {
   up = false
   /** Probability that its Redis skips a replication step. */
   lag = 0
+  /** True if the other servers cannot use its reports. It uses theirs, as an older release does. */
+  isTooOld = false
   disk: Disk
   redis: ModelRedis | undefined
   sentinel: ModelSentinel | undefined
