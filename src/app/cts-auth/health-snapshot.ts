@@ -25,11 +25,11 @@ export function buildHealthSnapshot(
   const { ageMs } = last
   const policed = mine.policed ? { policed: mine.policed } : {}
   const sentinelMaster = mine.desired && findSentinelMaster(collectMemberReports(last.view))?.ip
-  const servers = buildServerStatusRows({ mine, peers, roles: new Map(), now })
+  const servers = buildServerStatusRows({ mine, peers, roles: new Map() })
   const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : undefined
-  const heartbeatClock = getMasterClockTime(mine, reports.get(master ?? ''), now - ageMs) + ageMs
+  const heartbeatClock = getMasterClockTime(mine, reports.get(master ?? '')) + ageMs
   const observation = { ageMs, self, mine, reports, formed, activity, servers, sentinelMaster }
   return { ...loop, ...policed, now: heartbeatClock, observation }
 }

@@ -367,7 +367,7 @@ export class ClusterController {
     const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
     if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
     listener.onObserved(view, startedAt)
-    const rows = buildServerStatusRows({ mine, peers, roles: new Map(), now: clock.now() })
+    const rows = buildServerStatusRows({ mine, peers, roles: new Map() })
     this.statusAges.update(rows, clock.now())
     this.lastObservation = { view, at: startedAt }
     this.hasRestedSinceObservation = false

@@ -262,7 +262,7 @@ export const reportFieldsSchema = z.object({
   /** The operator's HTTPS certificate. Absent if the server uses a generated one. */
   installedCertificate: optionalField(certificateValiditySchema),
   /** The server's clock when it built the report, in epoch milliseconds. */
-  clock: optionalField(z.number()),
+  clock: z.number(),
   desired: optionalField(desiredConfig),
   proposal: optionalField(proposal),
   aside: optionalField(archiveStatus),

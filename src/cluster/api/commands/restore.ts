@@ -26,7 +26,6 @@ import { LocalRestoreStaging, stageBackupForRestore, stageDrillEnd } from '../..
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
 import { readBackupSummary, type StoreSummary } from '../../backup/store-summary.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
-import { getMasterClockTime } from '../../control/decide/cluster-facts.ts'
 import type { restoreDataRoute } from '../../definitions/backup-routes.ts'
 import type { RestoreMode, RestoreStagingTarget } from '../../definitions/restore-staging.ts'
 import type { ServerReport } from '../../definitions/server-report.ts'
@@ -132,10 +131,7 @@ async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   if (master?.redis?.role !== 'master') throw new ApiError(apiErrors.create('no-master'))
   const { staged } = master.redis
   const isProposed = poll.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
-  if (
-    staged &&
-    (isProposed || getMasterClockTime(master, master, Date.now()) - staged.at < STAGING_ACTIVE_MS)
-  )
+  if (staged && (isProposed || master.clock - staged.at < STAGING_ACTIVE_MS))
     throw new ApiError(apiErrors.create('restore-under-way'))
   return master
 }

@@ -9,8 +9,8 @@ export interface PendingChange {
   readonly proposal: ClusterChangeProposal
   /** The server on which the change was requested, and which stores the proposal. */
   readonly origin: string
-  /** The origin's clock, in ms since the epoch. Protocol 1 does not report it. */
-  readonly clock: number | undefined
+  /** The origin's clock, in ms since the epoch. */
+  readonly clock: number
   readonly waitsFor: WaitReason
 }
 
@@ -47,10 +47,10 @@ export function formatProposalCommand({ order, restore }: ClusterChangeProposal)
 }
 
 /** Formats pending changes as a table footer. Returns '' if there are none. */
-export function formatPendingChanges(pending: readonly PendingChange[], now: number): string {
+export function formatPendingChanges(pending: readonly PendingChange[]): string {
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
-    const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
+    const age = formatAge(Math.max(0, clock - proposal.at))
     const label = proposal.cancelled === undefined ? 'Pending change' : `Canceled on ${proposal.cancelled}`
     return `${label}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waitReasons.format(waitsFor)}.\n`
   })

@@ -48,7 +48,7 @@ export async function fetchClusterView(
   const { controller, local, self } = deps
   const { mine: localReport, peers } = observed ?? (await pollCluster({ controller }))
   const reports = [...collectReports({ mine: localReport, peers }).values()]
-  const rows = buildServerStatusRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
+  const rows = buildServerStatusRows({ mine: localReport, peers, roles: new Map() })
   const { prefix } = controller.secrets
   // The view matters most when Redis is down or hangs, so it neither needs nor waits for it.
   const readLastChange = async () =>

@@ -125,12 +125,11 @@ export async function renderServerStatus(
         drill: isDrill,
         clusterKey,
         engineProblems: engineProblems.map(healthReasons.toMessage),
-        untestedPaths: untestedPaths.map(healthReasons.toMessage),
       }
     const footers =
       formatEngineFooter(rows) +
       (warnings && `\n${warnings}`) +
-      formatPendingChanges(pending, now) +
+      formatPendingChanges(pending) +
       formatRotationFooter(keyStatus) +
       formatMemoryUsage(memory)
     return formatServerTable(rows, now) + waiting + footers
@@ -158,10 +157,7 @@ export async function readServerStatusRows(
   now: number,
 ): Promise<ServerStatusRow[]> {
   const roles = await readRoles(deps)
-  return deps.controller.statusAges.update(
-    buildServerStatusRows({ mine: localReport, peers, roles, now }),
-    now,
-  )
+  return deps.controller.statusAges.update(buildServerStatusRows({ mine: localReport, peers, roles }), now)
 }
 
 /**

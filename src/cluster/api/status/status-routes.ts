@@ -54,7 +54,7 @@ export function registerStatusRoutes(server: FastifyInstance, deps: StatusRouteD
     const access = await fetchReadAccessStatus(deps)
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending), ...access }
     const text = formatServerConfigTable(rows) + formatReadAccessStatus(access)
-    return reply.type('text/plain').send(text + formatPendingChanges(pending, Date.now()))
+    return reply.type('text/plain').send(text + formatPendingChanges(pending))
   })
   serveRoute(server, checkClusterRoute, async (request, reply) => {
     const checked = await deps.check()

@@ -38,13 +38,9 @@ export const listUnsupportedPeers = (
  * Returns the master's clock at the time of the reports, in Unix milliseconds. Heartbeat ages must use this
  * clock, because the servers' clocks can differ arbitrarily. Falls back to the reporting server's clock.
  */
-export function getMasterClockTime(
-  report: ServerReport,
-  master: ServerReport | undefined,
-  now: number,
-): number {
+export function getMasterClockTime(report: ServerReport, master: ServerReport | undefined): number {
   const writer = report.redis?.role === 'master' ? report : master
-  return writer?.clock ?? report.clock ?? now
+  return writer?.clock ?? report.clock
 }
 
 /** Returns the smallest majority of this many servers. */

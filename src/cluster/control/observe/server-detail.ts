@@ -73,7 +73,7 @@ export function buildServerDetail(
   if (!('report' in observation)) return rows
   const { report } = observation
   const { redis, sentinel, desired, refuses, policed, certificate, doorFingerprint } = report
-  const heartbeatClock = getMasterClockTime(report, master, now)
+  const heartbeatClock = getMasterClockTime(report, master)
   const { version, protocol, fingerprint } = report
   if (report.denied) rows.push(['Data', formatDeniedFile(report.denied)])
   if (report.unsaved) rows.push(['Not on disk', formatUnsaved(report.unsaved, redis)])

@@ -47,10 +47,9 @@ export interface ServerStatusRowsInput {
   readonly mine: ServerReport
   readonly peers: ReadonlyMap<string, PeerPollResult>
   readonly roles: StoredRoles
-  readonly now: number
 }
 
-export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusRowsInput): ServerStatusRow[] {
+export function buildServerStatusRows({ mine, peers, roles }: ServerStatusRowsInput): ServerStatusRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
@@ -70,7 +69,7 @@ export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusR
       status: report
         ? escalateUnsaved(
             report,
-            determineStatus(report, { servers: order.length, master, reports, now }, blockedPaths),
+            determineStatus(report, { servers: order.length, master, reports }, blockedPaths),
           )
         : serverStatuses.create('unreachable', { why: getUnreachableReason(peers.get(ip)) }),
       ...(blockedPaths.length > 0 ? { blockedPaths } : {}),
@@ -165,7 +164,7 @@ function determineRole(ip: string, report: ServerReport | undefined, master: str
 
 function determineStatus(
   report: ServerReport,
-  cluster: { servers: number; master: string | undefined; reports: ReportsByAddress; now: number },
+  cluster: { servers: number; master: string | undefined; reports: ReportsByAddress },
   blockedPaths: readonly BlockedPath[],
 ): ServerStatus {
   const { ip, redis, sentinel, redisProblem, sentinelProblem, desired, denied } = report
@@ -186,7 +185,7 @@ function determineStatus(
   if (cluster.servers === 1 && redis.memoryFull) return create('no-writes-memory')
   if (cluster.servers === 1) return determineCapacityStatus(report)
   if (!desired?.formed) return create('waiting')
-  const heartbeatAgeMs = getMasterClockTime(report, master, cluster.now) - redis.markerTime
+  const heartbeatAgeMs = getMasterClockTime(report, master) - redis.markerTime
   if (redis.role === 'replica') {
     // After a failed sync, a new transfer is progress only if this server can read the master's format.
     if (redis.syncFailed && (redis.syncing === undefined || !isSyncCompatible(report, master)))

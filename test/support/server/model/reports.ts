@@ -87,6 +87,7 @@ export function member(ip: string, overrides: Overrides<ServerReport> = {}): Ser
       doing: freeTextReason('its work'),
       greets: [],
       voted: 0,
+      clock: 0,
       blockedPaths: [],
       clusterKey: {
         id: 'first',

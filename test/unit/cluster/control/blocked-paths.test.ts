@@ -23,7 +23,7 @@ async function readStatuses(world: World, on: string): Promise<string[]> {
   // The model has no heartbeat times.
   const reset = <T extends object>(report: T) => ({ ...report, clock: 0 })
   for (const [ip, seen] of peers) if ('report' in seen) peers.set(ip, { report: reset(seen.report) })
-  const rows = buildServerStatusRows({ mine: reset(mine), peers, roles: new Map(), now: 0 })
+  const rows = buildServerStatusRows({ mine: reset(mine), peers, roles: new Map() })
   return rows.map(({ status }) => serverStatuses.format(status))
 }
 

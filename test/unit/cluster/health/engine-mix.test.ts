@@ -22,7 +22,7 @@ function observe(engines, changed = {}) {
   const observer = { last: { view: seen, ageMs: 0 }, rounds: 1, roundAgeMs: 0 }
   const health = checkClusterHealth(buildHealthSnapshot(observer, { activity: seen.mine.doing }, {}))
   const steps = health.reasons.find(({ code }) => code === 'engines-mixed')?.facts.upgrade
-  const rows = buildServerStatusRows({ ...seen, roles: new Map(), now: markerTime })
+  const rows = buildServerStatusRows({ ...seen, roles: new Map() })
   return { health, rows, steps: steps?.map(({ server }) => server) }
 }
 const stuck = (overrides = {}) => ({ redis: lost(A, { syncFailed: true, ...overrides }) })

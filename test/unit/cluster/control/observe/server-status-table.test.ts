@@ -44,7 +44,10 @@ function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonl
     [B]: { redis: following(A, { markerTime: NOW }) },
     [C]: { redis: following(A, { markerTime: NOW }) },
   }
-  const [mine, ...others] = healthy(A, { ...withHeartbeats, ...changed })(A)
+  const [mine, ...others] = healthy(A, { ...withHeartbeats, ...changed })(A).map((report) => ({
+    ...report,
+    clock: report.clock || NOW,
+  }))
   const peers = new Map(
     others.map((report): [string, PeerPollResult] => [
       report.ip,
@@ -53,7 +56,7 @@ function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonl
         : { report },
     ]),
   )
-  return buildServerStatusRows({ mine, peers, roles: new Map(), now: NOW })
+  return buildServerStatusRows({ mine, peers, roles: new Map() })
 }
 
 const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
@@ -241,7 +244,7 @@ describe('with clock skew between the servers', () => {
   test("the age of a pending change uses the proposing server's clock", () => {
     const proposal = { id: 'x', order: [B, A, C], base: 1, at: NOW - HOUR - 5000 }
     const pending = listPendingChanges([member(A, { clock: NOW - HOUR, proposal })])
-    expect(formatPendingChanges(pending, NOW)).toContain(`(on ${A}, 5s ago)`)
+    expect(formatPendingChanges(pending)).toContain(`(on ${A}, 5s ago)`)
   })
 
   test("health probes and the cluster check use the master's clock", () => {
@@ -312,6 +315,6 @@ describe('a hung replica', () => {
 test('a master that returns after a failover is not ok, although it still lists its replicas', () => {
   const [mine, ...others] = healthy(B, { [A]: { redis: asMaster({ replicas: online(B, C) }) } })(A)
   const peers = new Map<string, PeerPollResult>(others.map((report) => [report.ip, { report }]))
-  const rows = buildServerStatusRows({ mine, peers, roles: new Map(), now: NOW })
+  const rows = buildServerStatusRows({ mine, peers, roles: new Map() })
   expect(rows.map(({ status }) => status.code)).toEqual(['no-writes-replica', 'ok', 'ok'])
 })
