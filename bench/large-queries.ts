@@ -279,7 +279,18 @@ class WriteProbe {
           this.seq % 2
             ? batchLineEncoders.put('route', key, JSON.stringify(FLAPPING_ROUTE))
             : batchLineEncoders.delete('route', key)
-        await this.redis.call('FCALL', 'netq_apply', 0, WRITER, 'bb', this.seq, ++this.seq, Date.now(), line)
+        await this.redis.call(
+          'FCALL',
+          'netq_push',
+          0,
+          WRITER,
+          'bb',
+          this.seq,
+          ++this.seq,
+          Date.now(),
+          '',
+          line,
+        )
         latencies.push(performance.now() - startedAt)
         await delay(WRITE_INTERVAL_MS)
       }

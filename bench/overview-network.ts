@@ -1,4 +1,5 @@
 import type { LabServer } from '../lab/cluster/server.ts'
+import { PROTOCOL_VERSION } from '../src/base/protocol/version.ts'
 import {
   ALERT_KEY_PREFIX,
   type AlertingStatus,
@@ -30,6 +31,7 @@ export async function seedOverviewNetwork(server: LabServer): Promise<() => void
   for (const host of await redis.smembers(keys.hosts)) {
     const info = {
       version: '0.2.0',
+      protocol: PROTOCOL_VERSION,
       ntpSync: true,
       systemStart: pickTime(300 * DAY_MS),
       agentStart: pickTime(30 * DAY_MS),

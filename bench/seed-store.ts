@@ -1,6 +1,7 @@
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { callDaemon } from '../src/base/http/client/rpc-client.ts'
+import { PROTOCOL_VERSION } from '../src/base/protocol/version.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 import type { NodeTables } from './clos.ts'
@@ -28,7 +29,12 @@ export async function seedStore(
     await until('the store accepts writes', async () => /role:master/.test(await redis.info('replication')))
     let rows = 0
     const now = Date.now()
-    const info = JSON.stringify({ version: '0.1.0', systemStart: now, agentStart: now })
+    const info = JSON.stringify({
+      version: '0.1.0',
+      protocol: PROTOCOL_VERSION,
+      systemStart: now,
+      agentStart: now,
+    })
     for (const [host, nodeTables] of nodes) {
       const pipeline = redis.pipeline()
       pipeline.sadd(keys.hosts, host)

@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { batchLineEncoders, parseBatchLine } from '../src/base/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../src/base/protocol/version.ts'
 import type { RecordedAgentStatus } from '../src/history/ingest/agent-status-recorder.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../src/history/storage/chunk.ts'
@@ -25,6 +26,7 @@ const agent = (begin: number): RecordedAgentStatus => ({
   initialized: begin,
   info: {
     version: '0.1.0',
+    protocol: PROTOCOL_VERSION,
     systemStart: begin,
     agentStart: begin,
     spooledBatches: 0,

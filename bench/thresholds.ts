@@ -203,7 +203,7 @@ export class SampleSender {
   }
 
   async sendCounters(time: number): Promise<void> {
-    await this.call('netq_apply', this.seq, ++this.seq, time, this.formatCounters(time))
+    await this.call('netq_push', this.seq, ++this.seq, time, '', this.formatCounters(time))
   }
 
   private call(name: string, ...args: (string | number)[]): Promise<unknown> {

@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSION } from '../../src/base/protocol/version.ts'
 import type { AlertingStatus, StoredAlert } from '../../src/detect/definitions/alerts/alert.ts'
 import { HARDWARE_COUNTERS } from '../../src/stats/definitions/samples.ts'
 import type { StoreHandle } from '../../src/store/client/local-connection.ts'
@@ -104,7 +105,7 @@ export class MetricsNetwork {
   }
 
   async setAgent(hostname: string, info: object = {}, fields: object = {}): Promise<void> {
-    const text = JSON.stringify({ version: '0.2.0', systemStart: 1e12, ...info })
+    const text = JSON.stringify({ version: '0.2.0', protocol: PROTOCOL_VERSION, systemStart: 1e12, ...info })
     await this.store.redis.hset(this.store.keys.agent(hostname), { seen: Date.now(), info: text, ...fields })
   }
 

@@ -26,6 +26,7 @@ import {
 } from '../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
+import { encodeHeartbeat } from './heartbeat.ts'
 import { startStore } from './redis.ts'
 
 const REPLICA = '10.0.0.5'
@@ -110,7 +111,7 @@ export async function startThresholdStore() {
       await call('netq_hello', 'aa', session, Date.now())
       let seq = 0
       const push = (time: number, lines: string[]) =>
-        call('netq_apply', session, seq, ++seq, time, lines.join('\n'))
+        call('netq_push', session, seq, ++seq, time, '', lines.join('\n'))
       return {
         send: <Kind extends DocumentKind>(kind: Kind, time: number, data?: SampleData[Kind]) =>
           call('netq_sample', session, kind, time, data ? encodeSampleDocument(kind, data) : ''),
@@ -122,7 +123,7 @@ export async function startThresholdStore() {
             ),
           ),
         push,
-        report: (info: object) => call('netq_beat', session, Date.now(), JSON.stringify(info)),
+        report: (info: object) => call('netq_beat', session, Date.now(), encodeHeartbeat(info)),
         put: (table: string, key: string, row: object) =>
           push(Date.now(), [batchLineEncoders.put(table, key, JSON.stringify(row))]),
         /** Sets the time of the last contact, which the store takes from its own clock. */

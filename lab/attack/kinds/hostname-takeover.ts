@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
@@ -22,7 +23,8 @@ export function runHostnameTakeover(
       const hello = ['FCALL', 'netq_hello', '0', host, id, session, now]
       socket.write(encodeCommand(...hello))
       socket.write(encodeCommand(...hello, 'x'.repeat(43), '10.0.0.1', ''))
-      socket.write(encodeCommand('FCALL', 'netq_beat', '0', host, session, now, '{}'))
+      const info = JSON.stringify({ protocol: PROTOCOL_VERSION })
+      socket.write(encodeCommand('FCALL', 'netq_beat', '0', host, session, now, info))
       const batch = [String(2 ** 53 - 2), MAX_SEQUENCE, now, '', 'D\tlink\tswp1']
       socket.write(encodeCommand('FCALL', 'netq_push', '0', host, session, ...batch))
     }

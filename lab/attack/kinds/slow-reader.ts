@@ -20,7 +20,7 @@ export async function runSlowReader(sockets: AttackSockets, { servers }: AttackT
   sockets.open(host, REDIS_PORT, true, (socket) => {
     const now = String(Date.now())
     socket.write(encodeCommand('FCALL', 'netq_hello', '0', HOST, SESSION, SESSION, now))
-    socket.write(encodeCommand('FCALL', 'netq_apply', '0', HOST, SESSION, '0', '1', now, rows))
+    socket.write(encodeCommand('FCALL', 'netq_push', '0', HOST, SESSION, '0', '1', now, '', rows))
   })
   await pause(300)
   const requests = encodeCommand('FCALL_RO', 'netq_rows', '0', 'link', HOST).repeat(1600)

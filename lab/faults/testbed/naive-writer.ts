@@ -73,7 +73,18 @@ export class NaiveWriter {
     if (this.last > Number(appliedSeq)) {
       // The store accepts only the next sequence number, so report the lost range as a gap.
       const gap = batchLineEncoders.gap(Number(appliedSeq) + 1, this.last, 'forgotten')
-      await redis.call('FCALL', 'netq_apply', 0, this.host, session, appliedSeq!, this.last, Date.now(), gap)
+      await redis.call(
+        'FCALL',
+        'netq_push',
+        0,
+        this.host,
+        session,
+        appliedSeq!,
+        this.last,
+        Date.now(),
+        '',
+        gap,
+      )
       appliedSeq = String(this.last)
     }
     while (!this.stopped) {
@@ -86,7 +97,7 @@ export class NaiveWriter {
         batchLineEncoders.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
       this.unanswered = payload
       const pipeline = redis.pipeline()
-      pipeline.call('FCALL', 'netq_apply', 0, this.host, session, prev, seq, time, payload)
+      pipeline.call('FCALL', 'netq_push', 0, this.host, session, prev, seq, time, '', payload)
       if (replicas > 0) pipeline.call('WAIT', replicas, 600)
       const [applied, waited] = (await pipeline.exec()) ?? []
       if (!applied || applied[0]) throw applied?.[0] ?? new Error('no reply')

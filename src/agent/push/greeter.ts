@@ -81,7 +81,7 @@ export class Greeter {
         const credentials = state.credentials()
         const hello = session.hello(Date.now(), credentials, state.formerNames)
         const info = await stallWatch.waitForReply(hello, session.ip)
-        if (session.acceptsLogins) state.completeRotation(credentials)
+        state.completeRotation(credentials)
         this.wasAccepted = true
         return info
       } catch (error) {

@@ -259,9 +259,7 @@ export class Pusher {
     const pacer = new BacklogPacer()
     let nextPush = 0
     let isHeartbeatRefused = false
-    // A master that is upgraded under this session learns the agent's login only from another hello.
-    const { acceptsLogins } = session
-    while (!this.isStopped && !canUpgradeToTls && session.acceptsLogins === acceptsLogins) {
+    while (!this.isStopped && !canUpgradeToTls) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
       // The heartbeat goes first, because the store corrects batch times by the last reported clock.
@@ -349,7 +347,7 @@ export class Pusher {
   }
 
   private async sendSamples(session: IngestSession): Promise<void> {
-    if (!this.deps.samples || !session.acceptsSamples) return
+    if (!this.deps.samples) return
     const samples = this.deps.samples.take()
     if (this.mayHaveOldSamples)
       samples.push(...OPTIONAL_SAMPLE_KINDS.map((kind) => ({ kind, time: 0, text: '' })))

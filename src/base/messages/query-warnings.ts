@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { toCheckKeyword } from '../../query/definitions/check-specs.ts'
 import { SITE_FAILURE_KINDS, SITE_FAILURES } from '../../settings/sites/failure.ts'
+import { MIN_RELEASE } from '../protocol/version.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { toPrintable, truncatePrintable } from '../text/format/table.ts'
@@ -192,11 +193,6 @@ export const queryWarnings = defineCatalog({
   'probes-off': fixedMessage(
     'Probes are off, so no real packets verify reachability. To turn them on, run: netq set probes on',
   ),
-  'agent-paths-untested': defineMessage(
-    { count: numberFactSchema },
-    (f) =>
-      `The paths from ${pluralize(f.count, 'agent')} to the replicas are untested, because agents before 0.4.0 do not report them.`,
-  ),
   'servers-unknown': defineMessage(
     { why: safeTextSchema },
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
@@ -298,6 +294,11 @@ export const queryWarnings = defineCatalog({
   rotten: defineMessage(
     hostSample(silenceFacts),
     (f) => `ROTTEN: no heartbeat from ${formatHosts(f, formatSilence)}; the data shown is stale.`,
+  ),
+  'agents-outdated': defineMessage(
+    hostSample({}),
+    (f) =>
+      `TOO OLD: the servers refuse the agent on ${formatHostnames(f)}. Upgrade netq there to ${MIN_RELEASE} or later; the agent then delivers its spool.`,
   ),
   /** `writableSeconds` is the time since the cluster resumed accepting writes. */
   waiting: defineMessage(
@@ -608,15 +609,10 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `OFF: interface statistics are not collected on ${formatHostnames(f)}. To enable them, run netq config add stats on the node, then: netq config restart agent`,
   ),
-  'samples-unsupported': defineMessage(
-    hostSample({}),
-    (f) =>
-      `INCOMPLETE: the agent on ${formatHostnames(f)} is too old to collect this data. Upgrade netq there.`,
-  ),
   'samples-missing': defineMessage(
     hostSample({}),
     (f) =>
-      `INCOMPLETE: no sample from ${formatHostnames(f)}. An agent sends its first sample within a minute of starting. If none arrives, look in its log for a source that it cannot read, and check that the master runs this release.`,
+      `INCOMPLETE: no sample from ${formatHostnames(f)}. An agent sends its first sample within a minute of starting. If none arrives, look in its log for a source that it cannot read.`,
   ),
   'samples-not-provided': defineMessage(
     hostSample({}),

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { MAX_ADDRESS_RANGES_CHARS } from '../../agent/definitions/monitored-addresses.ts'
 import { ipSchema, safeNameSchema, serverListSchema } from '../messages/schemas.ts'
-import { resolveProtocolVersion } from './version.ts'
 
 /**
  * The schemas of the replies that an agent gets from Redis, its functions and Sentinel. A clear-text
@@ -24,8 +23,7 @@ const addressList = z
 
 /**
  * The reply of the functions in store/lua/agent-sessions.lua and batch.lua: the status, the last applied
- * sequence number, the servers and the cluster ID. Further fields depend on the function; protocol 1 sends
- * none.
+ * sequence number, the servers and the cluster ID. Further fields depend on the function.
  */
 export const luaFunctionReplySchema = z.tuple(
   [z.string().max(20), sequenceNumber, addressList, z.string().regex(/^[!-~]{0,100}$/)],
@@ -33,11 +31,6 @@ export const luaFunctionReplySchema = z.tuple(
   z.string().max(MAX_ADDRESS_RANGES_CHARS + 100),
 )
 export type LuaFunctionReply = z.infer<typeof luaFunctionReplySchema>
-
-/** Returns the protocol version of the store that sent this reply to `netq_hello`. */
-export function parseStoreProtocolVersion([, , , , feature, , , declared]: LuaFunctionReply): number {
-  return resolveProtocolVersion(Number(declared), feature === 'push')
-}
 
 /** An address, or a hostname as Sentinel reports it with `announce-hostnames`. */
 const hostSchema = z.union([ipSchema, z.string().regex(/^\w[\w.-]{0,253}$/)], 'Invalid address or hostname')

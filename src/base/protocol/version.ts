@@ -65,6 +65,9 @@ export const PROTOCOL_VERSION = 23
 /** The oldest protocol that this build works with: that of release 0.5.0. */
 export const MIN_PROTOCOL_VERSION = 22
 
+/** The release with that protocol, for messages. */
+export const MIN_RELEASE = '0.5.0'
+
 /**
  * Returns true if this build works with a server or an agent. A higher version than its own is no error.
  * @param declared the version in its message; release 0.1.0 sends none

@@ -1,7 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { isRedisUnresponsive, serverStatuses } from '../../base/messages/server-status.ts'
 import type { ClusterView } from '../../base/protocol/local-api.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
@@ -69,7 +67,6 @@ export const clusterCheck: CheckDefinition = {
     ]),
     createServerTest('Agent Access', (server, _view, _at, snapshot) => checkAgentAccess(server, snapshot)),
   ],
-  listWarnings: (_, snapshot) => listUntestedAgentWarnings(snapshot),
 }
 
 function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] {
@@ -174,15 +171,4 @@ function checkAgentAccess(
   return [
     `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`,
   ]
-}
-
-/** Earlier agents do not report the replicas that they cannot reach. */
-function listUntestedAgentWarnings(snapshot: NetworkState): QueryWarning[] {
-  const count = snapshot.hostnames.filter((hostname) => {
-    const { protocol = PROTOCOL_VERSION } = snapshot.getAgent(hostname)!.info
-    return protocol < PROTOCOL_VERSIONS.recovery && !snapshot.isPolled(hostname)
-  }).length
-  return count > 0 && snapshot.servers?.formed
-    ? [queryWarnings.create('agent-paths-untested', { count })]
-    : []
 }

@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { isLinkLocal } from '../../base/text/net/ip.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
@@ -80,10 +79,7 @@ export const interfacesCheck: CheckDefinition = {
       if (state !== 'up' || typeof master !== 'string') return undefined
       if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
       if (!isUnknownTeam(snapshot.findLink(hostname, master))) return undefined
-      const unknown = `teamd does not report the state of ${master}, or the agent is older than 0.2.0`
-      // Such an agent does not query teamd, so nothing points to a fault.
-      const isOldAgent = (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.explicitVersion
-      return isOldAgent ? { unknown, isAdvisory: true } : { unknown }
+      return { unknown: `teamd does not report the state of ${master}` }
     }),
     oneWayLldpTest,
   ],

@@ -8,7 +8,6 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { isOpenFabric, listIsisAdjacencies, isisTable as table } from '../../tables/routing/isis.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
 import { toInterfaceSubject } from '../check-engine/link-pairs.ts'
-import { listOldAgentWarnings } from '../check-engine/old-agents.ts'
 import { createRowTest } from '../check-engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 import {
@@ -68,5 +67,5 @@ export const isisCheck: CheckDefinition = {
     createRowTest('Adjacency', { ...INTERFACES, where: isActive }, findAdjacencyProblem),
     requireDaemons(['isisd', 'fabricd'], isisLossTest),
   ],
-  listWarnings: (_, snapshot, failed) => [...listOldAgentWarnings(snapshot), ...listLossWarnings(failed)],
+  listWarnings: (_, __, failed) => listLossWarnings(failed),
 }

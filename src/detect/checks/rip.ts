@@ -4,7 +4,6 @@ import { checkSpecs } from '../../query/definitions/check-specs.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
 import { requireDaemons } from '../check-engine/crashed-daemons.ts'
-import { listOldAgentWarnings } from '../check-engine/old-agents.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../check-engine/types.ts'
 import {
   createLostAdjacencyTest,
@@ -21,5 +20,5 @@ export const ripCheck: CheckDefinition = {
   columns: { interface: 'Interface', ...LOSS_ID_COLUMN },
   summary: [...NODE_SUMMARY_COUNTERS, ['Lost Neighbors', 'failedSessionCount', 'failedItems']],
   tests: [requireDaemons(['ripd', 'ripngd'], ripLossTest)],
-  listWarnings: (_, snapshot, failed) => [...listOldAgentWarnings(snapshot), ...listLossWarnings(failed)],
+  listWarnings: (_, __, failed) => listLossWarnings(failed),
 }

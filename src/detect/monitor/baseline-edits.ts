@@ -20,7 +20,6 @@ import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
-import { hasOldAgent } from '../check-engine/old-agents.ts'
 import type { CheckTest, TestFinding } from '../check-engine/types.ts'
 import type { BaselineEdit, BaselineEditReply } from '../definitions/baseline.ts'
 import { observeFlows } from '../flows/flow-observer.ts'
@@ -53,8 +52,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
     mislearned: [...mislearned, ...listReplacedRoutes(snapshot, paths, baseline)],
-    oldAgents: new Set(snapshot.hostnames.filter((hostname) => hasOldAgent(snapshot, hostname))),
-    hasKnownRules: (hostname) => snapshot.explainStale([rulesetTable], hostname) === undefined,
+    hasKnownRules: (hostname) => snapshot.explainUnknown([rulesetTable], hostname) === undefined,
     hasAgent: (hostname) => snapshot.hasAgent(hostname),
     isKnown: (hostname) => snapshot.explainStale(DEFINING_TABLES, hostname) === undefined,
   }

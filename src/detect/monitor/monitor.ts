@@ -290,7 +290,6 @@ export class CheckMonitor {
     const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
       hostname,
       labels,
-      info.protocol,
       Object.keys(info.unreadable ?? {}),
       info.unseen,
       Object.keys(info.leftOut ?? {}),

@@ -11,7 +11,7 @@ import type { FlowStop } from '../../network/graph/elements.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { hasOldAgent } from '../check-engine/old-agents.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { CulpritTally } from './culprits.ts'
 import { type FailedFlow, listLosses, type PairMemory } from './failed-pairs.ts'
 import type { PairTarget, PairTrip } from './pair-groups.ts'
@@ -109,7 +109,7 @@ function evaluateFlow(
       ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))
       : offered
   const isRevealed =
-    isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
+    isFilterDrop(stop) && baseline.oldAgents.has(hostname) && snapshot.provides([rulesetTable], hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
   if (memory && wrong?.size)
     mislearned?.push(...listLosses({ ...flow, memory: { ...memory, remembered: wrong } }))

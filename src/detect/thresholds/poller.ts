@@ -1,5 +1,4 @@
 import type { Logger } from '../../base/platform/log.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { createNodeMatcher, isLabelSelector } from '../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../query/definitions/store-reader.ts'
 import type { MeasurementFeed, SampleFeed } from '../../settings/thresholds/events.ts'
@@ -96,6 +95,5 @@ export class ThresholdPoller {
 }
 
 function isCollected(feed: SampleFeed, { info }: AgentRecord): boolean {
-  if (OPTIONAL_SAMPLE_KINDS.includes(feed) && info.stats !== true) return false
-  return feed === 'interfaces' || (info.protocol ?? 0) >= PROTOCOL_VERSIONS.alerts
+  return !OPTIONAL_SAMPLE_KINDS.includes(feed) || info.stats === true
 }

@@ -86,11 +86,11 @@ const isStarting = ({ seen, info }: AgentRecord, now: number): boolean =>
   Object.values(info.unreadable ?? {}).some(({ why }) => isNotCollectedYet(why))
 
 function toStoredAgent(
-  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored }: AgentRecord,
+  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored, outdatedAt }: AgentRecord,
   now: number,
 ): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
-  const isSilent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
+  const isSilent = outdatedAt !== undefined || now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
   // Spool sizes change constantly and are of no historical interest.
   const { unacknowledgedBatches: _, ...lasting } = info
   return {
@@ -104,6 +104,8 @@ function toStoredAgent(
     },
     ...(isAwaitingPoll && { isAwaitingPoll }),
     ...(isRestored && { isRestored }),
+    // The time of the latest refusal changes with every retry.
+    ...(outdatedAt !== undefined && { outdatedAt: seen }),
     ...(labels && { labels }),
     ...(formerName && { formerName }),
     ...(isSilent ? { seen } : {}),

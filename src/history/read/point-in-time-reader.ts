@@ -12,6 +12,7 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../query/definitions/store-reader.ts'
+import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'
@@ -62,7 +63,13 @@ export class PointInTimeReader implements StoreReader {
       const prunedTables = toUnreadableTables(pruned, hostname, this.at)
       const unreadable = { ...info.unreadable, ...Object.fromEntries(corrupt), ...prunedTables }
       const extra = Object.keys(unreadable).length > 0 ? { unreadable } : {}
-      agents.push({ hostname, mark: 0, seen: this.at, ...agent, info: { ...info, ...extra } })
+      agents.push({
+        hostname,
+        mark: 0,
+        seen: this.at,
+        ...agent,
+        info: { ...addUncollectedTables(info), ...extra },
+      })
     }
     return agents
   }

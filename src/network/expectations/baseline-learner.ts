@@ -39,8 +39,6 @@ export interface NetworkObservation {
   isKnown(hostname: string): boolean
   /** The hosts whose address is gone without a replacement. They are losses, not removals. */
   readonly missingHosts: ReadonlySet<DestinationKey>
-  /** The nodes whose agents are too old to report rules. */
-  readonly oldAgents: ReadonlySet<string>
   hasKnownRules(hostname: string): boolean
   /** The pairs that were learned only because the rules that drop them were not reported. */
   readonly mislearned: readonly Loss[]
@@ -174,8 +172,8 @@ export class BaselineLearner {
     // An upgraded agent's first heartbeat can arrive before its rules.
     const isSettled = (hostname: string) =>
       (network.hasKnownRules(hostname) || !network.hasAgent(hostname)) && hasWaited(`rules\t${hostname}`)
-    const upgrading = [...baseline.oldAgents.difference(network.oldAgents)].filter((name) => !isSettled(name))
-    return { expectations: next, oldAgents: new Set([...network.oldAgents, ...upgrading]) }
+    const upgrading = [...baseline.oldAgents].filter((name) => !isSettled(name))
+    return { expectations: next, oldAgents: new Set(upgrading) }
   }
 }
 

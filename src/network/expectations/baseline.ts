@@ -132,7 +132,7 @@ export class Baseline {
   readonly expectations: Expectations
   /** The prefixes of the expected routes. */
   readonly prefixes: readonly string[]
-  /** The nodes whose agents reported no rules during learning. Their filters are not reflected. */
+  /** For stored rows: the nodes whose agents were too old to report rules when the baseline was learned. */
   readonly oldAgents: ReadonlySet<string>
   /** The destinations with an accepted loss, oldest first, each with its number of sources before that. */
   readonly accepted: ReadonlyMap<string, number>

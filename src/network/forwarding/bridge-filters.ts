@@ -19,7 +19,7 @@ export interface BridgeCrossing {
   readonly isTagged: boolean
   /** The families, `ip` and `ip6`, whose chains see the frame. */
   readonly families: readonly string[]
-  /** True if the others may see it: an ASIC applies them, and an older agent does not tell. */
+  /** True if the others may see it: an ASIC applies them, and old stored rows do not tell. */
   readonly isDoubtful: boolean
 }
 

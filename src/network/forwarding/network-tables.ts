@@ -163,11 +163,11 @@ export class NetworkTables {
     return this.snapshot.resolveHost(name)
   }
 
-  /** Requires that `findBlocker` found nothing for this table. */
+  /** Requires that `findBlocker` found nothing for this table. It has no rows if the agent lacks it. */
   rows(table: Table, hostname: string): readonly Row[] {
     this.snapshot.noteRead(table, hostname)
     const key = `${table.name} ${hostname}`
-    const rows = this.rowCache.get(key) ?? this.snapshot.rows(table, hostname)!.map(({ row }) => row)
+    const rows = this.rowCache.get(key) ?? this.snapshot.rows(table, hostname)?.map(({ row }) => row) ?? []
     this.rowCache.set(key, rows)
     return rows
   }
@@ -179,7 +179,7 @@ export class NetworkTables {
 
   /** Like `rowsIfKnown`, with the times of the rows. */
   storedRows(table: Table, hostname: string): readonly StoredRow[] {
-    return this.findBlocker(hostname, table) ? [] : this.snapshot.rows(table, hostname)!
+    return this.findBlocker(hostname, table) ? [] : (this.snapshot.rows(table, hostname) ?? [])
   }
 
   /** Like `rows`, for those in which a field has a value. */

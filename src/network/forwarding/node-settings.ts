@@ -41,8 +41,8 @@ const isCollected = ({ kind, name }: Row, chains: readonly StoredRow[] = []): bo
   )
 
 /**
- * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
- * dropped only on a reported value.
+ * The forwarding settings and packet filters of the nodes. Polled devices and old stored rows have
+ * neither, so a packet is dropped only on a reported value.
  */
 export class NodeSettings {
   private readonly snapshot: NetworkState
@@ -147,7 +147,10 @@ export class NodeSettings {
    */
   findFilterWarning(hop: TraceHop, isFrame = false): PathWarning | undefined {
     const { hostname, inPort, inRouterIf, outRouterIf, outPort } = hop
-    if (!this.snapshot.provides([rulesetTable, packetFilterTable], hostname))
+    if (
+      this.snapshot.isPolled(hostname) &&
+      !this.snapshot.provides([rulesetTable, packetFilterTable], hostname)
+    )
       return findAccessListWarning(this.snapshot, hop)
     const parents = [inRouterIf, outRouterIf].map((name) => this.snapshot.findLink(hostname, name)?.parent)
     const names: readonly unknown[] = [inPort, inRouterIf, outRouterIf, outPort, ...parents]

@@ -98,7 +98,7 @@ export function findIpTunnelEnd(
   if (blocker) return toUnknown(blocker)
   const { type, local, outKey } = near.row
   const rows = network.rows(tunnelTable, hostname)
-  // An older agent reports the link, but not the table.
+  // For stored rows: an agent before release 0.3.0 reported the link, but not the table.
   const isUnreported = ({ kind, type, state, interface: name }: Row) =>
     IP_TUNNEL_KINDS.includes(kind ?? type) && state === 'up' && !rows.some((row) => row.interface === name)
   if (network.rows(linkTable, hostname).some(isUnreported)) return toUnmonitored(near)

@@ -1,4 +1,5 @@
 import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
+import { MIN_RELEASE } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import type { DeviceState } from '../../poller/definitions/device-state.ts'
 import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
@@ -31,6 +32,11 @@ export type DeviceLiveness = Required<AgentLiveness>
 
 const NOT_POLLED_YET: DeviceLiveness = { status: 'Waiting', reason: 'not polled yet', deviceState: 'pending' }
 
+const OUTDATED: AgentLiveness = {
+  status: 'Rotten',
+  reason: `the agent is too old, and the servers refuse it: upgrade netq on the node to ${MIN_RELEASE} or later`,
+}
+
 /** True if the node has no agent, and a poller reads it. */
 export function isPolled({ info, isAwaitingPoll }: AgentRecord): boolean {
   return info.device !== undefined || isAwaitingPoll === true
@@ -50,8 +56,8 @@ export function getLastContact(agent: AgentRecord): number {
 
 /**
  * Classifies an agent. `Rotten` blames the agent: it missed three heartbeats (at least 90 s) while the
- * cluster was accepting writes. `Waiting` assigns no blame: heartbeats are missing, but the cluster could not
- * accept them, or the local replica is too stale to tell.
+ * cluster was accepting writes, or is too old. `Waiting` assigns no blame: heartbeats are missing, but the
+ * cluster could not accept them, or the local replica is too stale to tell.
  * A stale replica is evaluated as of its last master heartbeat. Agents that were Rotten then stay Rotten, and
  * all others are Waiting.
  * A polled device is Rotten as soon as its poller reports a failure, and Waiting while no poller reports.
@@ -104,6 +110,7 @@ function evaluatePolls(agent: AgentRecord, health: StoreHealth, at: number): Dev
 function evaluateHeartbeats(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
   const { seen, info } = agent
   const { writableSince } = health
+  if (agent.outdatedAt !== undefined) return OUTDATED
   const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)
   if (agent.isRestored && at - Math.max(seen, writableSince) < rottenAfterMs)
     return { status: 'Waiting', reason: 'no heartbeat since a backup was restored' }

@@ -358,7 +358,7 @@ export class NetworkState {
     return this.data.derived.polled
   }
 
-  /** False if a device lacks one of these tables for good. What needs that table does not apply to it. */
+  /** False if a node lacks one of these tables for good. What needs that table does not apply to it. */
   provides(tables: readonly Table[], hostname: string): boolean {
     const missing = this.data.agents.get(hostname)?.info.notProvided
     if (!missing) return true
@@ -416,14 +416,7 @@ export class NetworkState {
     const agent = this.data.agents.get(hostname)!
     const { info, labels } = agent
     const text = agentTexts.get(agent, () =>
-      JSON.stringify([
-        info.protocol,
-        info.unreadable,
-        info.unseen,
-        info.leftOut,
-        labels,
-        ...describeDevice(info),
-      ]),
+      JSON.stringify([info.unreadable, info.unseen, info.leftOut, labels, ...describeDevice(info)]),
     )
     return this.findLiveness(hostname)!.status + text
   }
@@ -528,11 +521,6 @@ export class NetworkState {
     return agent && getLastContact(agent)
   }
 
-  /** Undefined if the agent has not reported it, and in history from before 0.2.0. */
-  getAgentProtocol(hostname: string): number | undefined {
-    return this.data.agents.get(hostname)?.info.protocol
-  }
-
   getBootTime(hostname: string): number | undefined {
     return this.data.agents.get(hostname)?.info.systemStart
   }
@@ -560,7 +548,8 @@ export class NetworkState {
     if (!liveness) return `${hostname} has no agent`
     if (liveness.status !== 'Fresh') return this.describeLiveness(hostname)
     const name = getTableTitle(table.name)
-    if (!this.provides([table], hostname)) return `the device does not provide table ${name}`
+    if (!this.provides([table], hostname))
+      return `the ${this.isPolled(hostname) ? 'device' : 'agent'} does not provide table ${name}`
     if (this.data.tables.get(table.name)?.get(hostname) === 'oversized')
       return `table ${name} has too many rows to check`
     const unreadable = this.listUnreadableTables(hostname).find((candidate) => candidate.table === name)

@@ -121,7 +121,7 @@ export function summarizeHostsForWarning<T, F>(
 }
 
 /**
- * Warns about unresponsive agents and clock skew on the hosts that a result is based on.
+ * Warns about refused and unresponsive agents, and clock skew, on the hosts that a result is based on.
  * @param reportedStatuses statuses to warn about; `show agents` omits those that its column explains
  */
 export function buildAgentWarnings(
@@ -139,6 +139,10 @@ export function buildAgentWarnings(
     reportedStatuses.includes(status)
       ? agents.filter((agent) => !isPolled(agent) && evaluateLiveness(agent, health, now).status === status)
       : []
+  const outdated = agents.filter(({ outdatedAt }) => outdatedAt !== undefined)
+  const toHostname = ({ hostname }: AgentRecord) => ({ hostname })
+  if (outdated.length > 0)
+    result.push(queryWarnings.create('agents-outdated', summarizeHostsForWarning(outdated, toHostname)))
   const rotten = filterByStatus('Rotten')
   if (rotten.length > 0)
     result.push(queryWarnings.create('rotten', summarizeHostsForWarning(rotten, toSilenceDetails)))

@@ -23,6 +23,8 @@ export interface AgentRecord {
   readonly heardAt?: number
   /** Set if the record comes from a backup, and the node has given no sign of life since the restore. */
   readonly isRestored?: true
+  /** When the agent was last refused as too old, by the master's clock. Undefined once it is accepted. */
+  readonly outdatedAt?: number
   /** The master's clock minus the agent's at the last heartbeat, in milliseconds. */
   readonly skew: number
   /** The start of the agent's last full sync, by the master's clock ("Reinitialize Time"). */
@@ -53,17 +55,17 @@ export interface AgentReportedInfo {
   /** Spooled data, including what is acknowledged but not yet confirmed on the servers' disks. */
   readonly spooledBatches: number
   readonly spooledBytes: number
-  /** The batches that the store has not acknowledged. Undefined before 0.3.0, and in history. */
+  /** The batches that the store has not acknowledged. Undefined in history. */
   readonly unacknowledgedBatches?: number
-  /** The running replicas that it cannot connect to, if any. Undefined before 0.4.0. */
+  /** The running replicas that it cannot connect to, if any. */
   readonly unreachableServers?: readonly string[]
-  /** True if the agent collects interface statistics. Older agents do not report this. */
+  /** True if the agent collects interface statistics. */
   readonly stats?: boolean
-  /** The heartbeat interval, clamped by the store. It defaults to 30 s for older agents. */
+  /** The heartbeat interval, clamped by the store. */
   readonly heartbeatMs: number
-  /** The tables that the agent cannot collect, by name. Older agents do not report this. */
+  /** The tables that the agent cannot collect, by name. */
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
-  /** What the tables lack because an optional program is missing, if anything. Undefined before 0.5.0. */
+  /** What the tables lack because an optional program is missing, if anything. */
   readonly unseen?: UnseenSubjects
   /** The number of rows omitted from each table that exceeds the agent's row limit. */
   readonly leftOut?: Readonly<Record<string, number>>
@@ -73,7 +75,7 @@ export interface AgentReportedInfo {
   readonly labels?: Readonly<Record<string, string>>
   /** Present if the node has no agent, and a poller reads it. */
   readonly device?: PollStatus
-  /** The names of the tables that a polled device or a lab's node lacks. They are unknown, not empty. */
+  /** The names of the tables that the node's agent or poller does not read. They are unknown, not empty. */
   readonly notProvided?: readonly string[]
 }
 

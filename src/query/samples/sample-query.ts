@@ -1,6 +1,5 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
@@ -226,14 +225,13 @@ function buildMissingWarnings(
   const byCause = Map.groupBy(agents, ({ info }) => {
     if (info.device) return 'samples-not-provided'
     if (isPast || info.protocol === undefined) return 'samples-missing'
-    if (kind !== 'interfaces' && info.protocol < PROTOCOL_VERSIONS.alerts) return 'samples-unsupported'
     return OPTIONAL_SAMPLE_KINDS.includes(kind) && info.stats !== true ? 'samples-off' : 'samples-missing'
   })
   return [...byCause].flatMap(([code, affected]) => warnAbout(code, affected))
 }
 
 function warnAbout(
-  code: 'samples-missing' | 'samples-not-provided' | 'samples-unsupported' | 'samples-off' | 'no-room',
+  code: 'samples-missing' | 'samples-not-provided' | 'samples-off' | 'no-room',
   agents: readonly AgentRecord[],
 ): QueryWarning[] {
   const facts = summarizeHostsForWarning(agents, ({ hostname }) => ({ hostname }))

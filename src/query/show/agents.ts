@@ -83,8 +83,7 @@ export const AGENTS_SCHEMA = {
     spooledBytes: numberSchema,
     unacknowledgedBatches: {
       ...nullableNumberSchema,
-      description:
-        'the backlog at the last heartbeat; null for an agent before 0.3.0, and for an earlier time',
+      description: 'the backlog at the last heartbeat; null for an earlier time',
     },
     unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
     asking: pendingAgentJsonSchema,
@@ -151,7 +150,7 @@ export const agentsHandler = defineQuery(
 function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): string[] {
   const { status } = evaluateLiveness(agent, health, now)
   const { version, agentStart, initialized, seen } = describeReporter(agent)
-  const lastKnownAt = status === 'Fresh' ? now : seen
+  const lastKnownAt = status === 'Fresh' ? now : (agent.outdatedAt ?? seen)
   const formatUptimeCell = (time: number, at: number) => (time > 0 ? formatUptime(at - time) : '-')
   return [
     agent.hostname,
@@ -193,7 +192,7 @@ export function toAgentJson(
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
     unacknowledgedBatches: agent.info.unacknowledgedBatches ?? null,
-    // Null for agent versions that do not report collection health.
+    // Null before the first heartbeat.
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableTableJson) : null,
     // Another agent that claims this hostname. The claim expires after ten minutes without a retry.
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { CLOCK_SETTLE_MS } from '../../base/platform/clock.ts'
-import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
+import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import {
   isChoiceAlwaysMarked,
@@ -80,6 +80,8 @@ export function buildLuaLibrary(prefix: string): string {
   const values: Readonly<Record<string, string>> = {
     PREFIX: prefix,
     PROTOCOL: String(PROTOCOL_VERSION),
+    MIN_PROTOCOL: String(MIN_PROTOCOL_VERSION),
+    MIN_RELEASE,
     CLOCK_SETTLE_MS: String(CLOCK_SETTLE_MS),
     HISTORY_DAYS: String(LIMIT_DEFINITIONS['past-days'].amount),
     TOKEN_AUTHOR: TOKEN_AUTHOR_PREFIX,

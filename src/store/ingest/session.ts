@@ -1,13 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../access/definitions/agent-login.ts'
-import { PASSIVE_LOSS_OFF } from '../../agent/definitions/monitored-addresses.ts'
-import { PROBES_OFF } from '../../agent/definitions/probe-assignment.ts'
 import { parseQuotaReason, quotaReasons } from '../../base/messages/quota-reasons.ts'
 import { explainWriteRejection, isMissingFunction } from '../../base/messages/write-errors.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../base/protocol/batch.ts'
-import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../base/protocol/redis-replies.ts'
-import { PROTOCOL_VERSIONS } from '../../base/protocol/version.ts'
+import type { LuaFunctionReply } from '../../base/protocol/redis-replies.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import type { DeviceAssignment } from '../../poller/definitions/poll-status.ts'
@@ -54,7 +51,7 @@ export class RenamePendingError extends Error {}
 /** The master admits only agents that are logged in, and this one has no login for its hello. */
 export class LoginRequiredError extends RequestRefusedError {}
 
-/** Another agent owns this hostname. */
+/** Another agent owns this hostname, or the servers need a later release of this one. */
 export class HostnameConflictError extends Error {}
 
 /** An operator must approve this agent before it can use its hostname. */
@@ -99,8 +96,6 @@ export class IngestSession {
   private readonly agent: string
   private readonly id = randomUUID()
   private highAvailability = false
-  /** The protocol version of the master, known after the hello. */
-  private protocol: number = PROTOCOL_VERSIONS.initial
 
   /** @param secure true if connected over TLS with the server's pinned certificate */
   constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
@@ -140,11 +135,6 @@ export class IngestSession {
     return [...anonymous, secret, address, token, formerNames.join(' '), verifiers, ...rotation]
   }
 
-  /** False while the master runs a release that ignores the login and the next secret in a hello. */
-  get acceptsLogins(): boolean {
-    return this.protocol >= PROTOCOL_VERSIONS.logins
-  }
-
   /** Like `hello`, for the poller to which the master has assigned this device. */
   helloAsPoller(now: number, key: string, { epoch, server }: DeviceAssignment): Promise<ClusterInfo> {
     const device = [this.host, String(epoch), this.agent]
@@ -155,7 +145,6 @@ export class IngestSession {
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
-    this.protocol = parseStoreProtocolVersion(parsed)
     this.highAvailability = cluster.servers.length > 1
     if (this.highAvailability) await this.waitForReplica()
     return cluster
@@ -172,29 +161,22 @@ export class IngestSession {
     // Redis drops the connection on a much larger argument, so the store could not reject it by number.
     const oversized = batches.find(({ payload }) => Buffer.byteLength(payload) > MAX_BATCH_PAYLOAD_BYTES)
     if (oversized) throw new BatchRejectedError(oversized.seq, 'the batch is larger than 1 MiB')
-    const hasPush = this.protocol >= PROTOCOL_VERSIONS.localAdministration
-    const calls = hasPush
-      ? [this.buildPushCall(batches, resentUpTo)]
-      : batches.map((batch) => this.buildLegacyApplyCall(batch, resentUpTo))
-    const replies = await this.runPipeline(calls, this.highAvailability ? 1 : 0)
-    const replicas = this.highAvailability ? replies.pop() : 0
-    let cluster: ClusterInfo | undefined
-    for (const [i, reply] of replies.entries()) {
-      const parsed = parseFunctionReply(reply, hasPush ? undefined : batches[i])
-      if (parsed[0] === 'REFUSED') throw toRejectionError(parsed, batches)
-      cluster = parseClusterInfo(parsed)
-      if (parsed[0] === 'GAP') {
-        const { lastAppliedSeq } = cluster
-        const next = batches.find(({ seq }) => seq > lastAppliedSeq)?.seq
-        throw new Error(`batch ${next} does not follow the store's last applied batch ${lastAppliedSeq}`)
-      }
+    const call = this.buildPushCall(batches, resentUpTo)
+    const [reply, replicas] = await this.runPipeline([call], this.highAvailability ? 1 : 0)
+    const parsed = parseFunctionReply(reply)
+    if (parsed[0] === 'REFUSED') throw toRejectionError(parsed, batches)
+    const cluster = parseClusterInfo(parsed)
+    if (parsed[0] === 'GAP') {
+      const { lastAppliedSeq } = cluster
+      const next = batches.find(({ seq }) => seq > lastAppliedSeq)?.seq
+      throw new Error(`batch ${next} does not follow the store's last applied batch ${lastAppliedSeq}`)
     }
-    if (!this.highAvailability && cluster!.servers.length > 1) {
+    if (!this.highAvailability && cluster.servers.length > 1) {
       // The cluster has formed since the hello, so this and all later writes need a replica's acknowledgment.
       this.highAvailability = true
       await this.waitForReplica()
     } else this.requireReplicaAck(replicas)
-    return cluster!
+    return cluster
   }
 
   /**
@@ -215,17 +197,14 @@ export class IngestSession {
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
-    // A master's library is replaced during an upgrade, while its connections stay open.
-    this.protocol = parseStoreProtocolVersion(parsed)
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
-    // A master of an older release sends neither, and has no command to turn them off.
     return probeVersion === undefined
       ? cluster
       : {
           ...cluster,
-          probeAssignment: parsed[9] ?? PROBES_OFF,
-          monitoredAddresses: parsed[11] ?? PASSIVE_LOSS_OFF,
+          probeAssignment: parsed[9] ?? '',
+          monitoredAddresses: parsed[11] ?? '',
           ...(parsed[10] === 'sockets' && { learnsFlows: true }),
         }
   }
@@ -235,11 +214,6 @@ export class IngestSession {
     const reply: unknown = await this.redis.time().catch(() => undefined)
     const time = Array.isArray(reply) ? 1000 * Number(reply[0]) + Math.floor(reply[1] / 1000) : Number.NaN
     return Number.isSafeInteger(time) ? time : undefined
-  }
-
-  /** False while the master runs a release that has no place for samples. */
-  get acceptsSamples(): boolean {
-    return this.protocol >= PROTOCOL_VERSIONS.alerts
   }
 
   /** Stores samples without waiting for a replica. Returns the reasons for those that were refused. */
@@ -266,12 +240,6 @@ export class IngestSession {
       ...[seq <= resentUpTo ? 'resent' : '', payload],
     ])
     return ['netq_push', this.host, this.id, ...args]
-  }
-
-  private buildLegacyApplyCall({ prev, seq, time, payload }: Batch, resentUpTo: number): string[] {
-    const numbers = [prev, seq, time].map(String)
-    const resent = seq <= resentUpTo ? ['resent'] : []
-    return ['netq_apply', this.host, this.id, ...numbers, payload, ...resent]
   }
 
   /**
@@ -321,20 +289,15 @@ function encodeAgentInfo(info: AgentReportedInfo & { readonly source: string | u
   )
 }
 
-/**
- * Parses a Lua function's reply. An error reply is thrown as the matching error class.
- * @param batch the batch in the call, if it had exactly one
- */
-function parseFunctionReply(reply: unknown, batch?: Batch): LuaFunctionReply {
-  if (reply instanceof Error) throw toFunctionError(reply, batch)
+/** Parses a Lua function's reply. An error reply is thrown as the matching error class. */
+function parseFunctionReply(reply: unknown): LuaFunctionReply {
+  if (reply instanceof Error) throw toFunctionError(reply)
   return validateLuaFunctionReply(reply)
 }
 
 /** Converts an error reply of a Lua function to the matching error class. */
-export function toFunctionError(reply: Error, batch?: Batch): Error {
+export function toFunctionError(reply: Error): Error {
   const { message } = reply
-  if (batch && /\bREFUSED /.test(message))
-    return new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
   if (/NAMEINUSE|FOREIGN/.test(message))
     return new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
   if (/^NOTADMITTED /.test(message)) return new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))

@@ -1,7 +1,7 @@
 -- Hostname ownership. A name belongs to the agent whose secret matches the stored SHA-1. See
 -- src/store/lua/README.md.
 
--- Assumed for agents that do not report their heartbeat interval.
+-- Assumed until an agent has reported its heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
 -- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
 -- been silent for at least this long (base/protocol/heartbeat-timing.ts).
@@ -84,7 +84,7 @@ local function record_pending(host, identity, now)
   call('HSET', PENDING, host, concat({ int(since), int(now), identity.id, identity.digest, identity.address }, ' '))
 end
 
--- True if an agent has the hostname, or is approved for it. Hosts of protocol 1 have no owner.
+-- True if an agent has the hostname, or is approved for it. A host whose agent has no secret has no owner.
 local function is_agent_name(host)
   local owner = call('HGET', OWNERS, host)
   if owner then return owner ~= POLLED_OWNER end
@@ -128,8 +128,8 @@ local function check_ownership(host, identity, previous, owner, now)
 end
 
 -- Grants a hostname and returns nil, or records the agent as pending and returns the error reply. The first
--- secret presented by the name's current holder becomes the owner's. Agents of protocol 1 have no secret
--- and understand only NAMEINUSE.
+-- secret presented by the name's current holder becomes the owner's. An agent with a default hostname
+-- has no secret, and gets NAMEINUSE.
 -- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
 local function admit(host, identity, previous, now)
   local owner = call('HGET', OWNERS, host)

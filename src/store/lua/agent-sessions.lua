@@ -8,6 +8,8 @@ local MAX_INFO_BYTES, MAX_UNREADABLE_TABLES, MAX_REASON_BYTES = 4096, 40, 500
 -- Clock skew up to this limit is not corrected. Readers that display agent times use the same limit.
 local SKEW_LIMIT_MS = 5000
 local SKEW_JITTER_MS = 1000
+-- See base/protocol/version.ts.
+local MIN_PROTOCOL = @MIN_PROTOCOL@
 
 -- Returns the correction for an agent's timestamps: its skew, if that exceeds the limit. Small jitter does
 -- not change it, so a batch resent to another master gets the same time and its samples stay the same points.
@@ -32,7 +34,7 @@ local function check_fence(cluster)
     and redis.error_reply('RESTORING a backup is being restored; changes are spooled and sent afterward')
 end
 
--- The fifth element tells protocol 2 agents that this master has netq_push. The next three depend on the
+-- The fifth element is a constant, which keeps the positions of the others. The next three depend on the
 -- function. The last is the current marker, followed by those that are on disk (netq_flushed).
 local function build_reply(status, last_seq, cluster)
   return { status, int(last_seq), cluster[1] or '', cluster[2] or '', 'push', '', '', '',
@@ -56,11 +58,14 @@ end
 
 -- Makes `session` the only one that may write for a host. `shift` is the host's previous clock correction.
 local function open_session(host, id, session, now, agent_time, shift, cluster)
-  -- Releases before 0.4.0 did not record up to when a host's changes are complete.
-  local previous = call('HMGET', agent_key(host), 'complete', 'seen')
-  if previous[2] and not previous[1] then call('HSET', agent_key(host), 'complete', previous[2]) end
-  call('HSET', agent_key(host), 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
-    'shift', int(clock_correction(shift, now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
+  local key = agent_key(host)
+  local previous = call('HMGET', key, 'complete', 'seen', 'outdated')
+  -- A record stored before release 0.4.0 does not say up to when the host's changes are complete.
+  if previous[2] and not previous[1] then call('HSET', key, 'complete', previous[2]) end
+  call('HSET', key, 'id', id, 'session', session, 'skew', int(now - agent_time),
+    'shift', int(clock_correction(shift, now - agent_time)), 'connected', int(now))
+  -- A refused agent keeps saying hello, which must not make its rows look current.
+  if not previous[3] then call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '') end
 end
 
 -- Admits an agent that is not logged in, or returns the error reply.
@@ -80,9 +85,9 @@ local function claim_host(host, identity, previous, former_names, cluster, now)
   call('SADD', DATA .. 'hosts', host)
 end
 
--- Agents that can log in act on the code. Earlier ones show the text.
+-- Agents that can log in act on the code. One that is too old for that shows the text.
 local function no_login_error()
-  return redis.error_reply('NOLOGIN agents must log in to these servers, which needs netq 0.3.0 and TLS')
+  return redis.error_reply('NOLOGIN agents must log in to these servers, which needs netq @MIN_RELEASE@ and TLS')
 end
 
 -- Runs a hello. `wants_login`: cts-auth calls it for the agent (login-requests.lua).
@@ -161,6 +166,15 @@ local function heartbeat_interval(info)
   return floor(min(MAX_HEARTBEAT_MS, max(MIN_HEARTBEAT_MS, type(value) == 'number' and value or DEFAULT_HEARTBEAT_MS)))
 end
 
+-- Ends the session of an agent that is too old, and records that. Agents of every release log a FOREIGN error
+-- verbatim, keep their spool and retry after 10 s. After REFUSED, they would go on to send batches.
+local function refuse_outdated_agent(key, info_text, now)
+  call('HSET', key, 'info', info_text, 'outdated', int(now))
+  call('HDEL', key, 'session')
+  return redis.error_reply('FOREIGN this agent is too old for the servers, which need netq @MIN_RELEASE@ or later. '
+    .. 'Upgrade netq on this node. Its changes stay in the spool until then')
+end
+
 -- Returns a host's probe assignment (agent/definitions/probe-assignment.ts), or '' if it has this version.
 local function read_probe_assignment(host, version, cluster)
   local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
@@ -183,22 +197,26 @@ end
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
 -- addresses, for an agent that has sent their version.
+-- A hello has no protocol version, so it is compared here: every agent sends a heartbeat before any batch.
+-- Errors: FOREIGN if another session writes for the host, or the agent is too old.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])
   if not host then return refused_error('invalid hostname') end
   if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected', 'outdated')
   if fields[1] ~= session then return foreign_error(host) end
   local now, cluster = now_ms(), read_cluster()
+  local protocol = type(info.protocol) == 'number' and info.protocol or 0
+  if protocol < MIN_PROTOCOL then return refuse_outdated_agent(key, args[4], now) end
+  if fields[7] then call('HDEL', key, 'outdated') end
   call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '', 'skew', int(now - agent_time),
     'shift', int(clock_correction(fields[3], now - agent_time)), 'info', args[4],
     'heartbeat', int(heartbeat_interval(info)))
   -- The first heartbeat of a session proves nothing: it precedes the report of a gap.
-  if info.unacknowledgedBatches == 0 and fields[5] ~= fields[6] then
-    call('HSET', key, 'complete', int(now))
-  end
+  local is_first = fields[7] or fields[5] == fields[6]
+  if info.unacknowledgedBatches == 0 and not is_first then call('HSET', key, 'complete', int(now)) end
   local reply = build_full_reply(tonumber(fields[2] or 0), cluster)
   if args[6] then
     if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end

@@ -218,21 +218,6 @@ local function save_last_seq(writer)
   end
 end
 
--- netq_apply host session prev seq agent-time payload ["resent"]
--- Applies one batch atomically, for agents that predate netq_push. Returns {status, last applied sequence
--- number, ...}, where status is OK, KNOWN (already applied) or GAP (does not follow).
--- Errors, after which nothing was changed: REFUSED reason (malformed batch); LIMITED code limit ms; FOREIGN
--- (another session now writes for this host).
-local function apply(_, args)
-  local writer, error_reply = open_writer(args[1], args[2])
-  if not writer then return error_reply end
-  local status, problem, limit, wait = apply_batch(writer, args[3], args[4], args[5], args[6], args[7])
-  if not status then return refused_error(problem) end
-  if status == 'LIMITED' then return limited_error(writer, problem, limit, wait) end
-  save_last_seq(writer)
-  return build_reply(status, writer.last_seq, writer.cluster)
-end
-
 -- netq_push host session [prev seq agent-time "resent"|"" payload]...
 -- Applies batches in order, each atomically, until one fails or the work limit is reached. The agent resends
 -- everything after the returned sequence number. Returns {status, last applied sequence number, ...}, where
@@ -270,5 +255,4 @@ local function push(_, args)
   return reply or build_reply('OK', writer.last_seq, writer.cluster)
 end
 
-register('netq_apply', apply)
 register('netq_push', push)

@@ -20,6 +20,7 @@
 |                          |        | initialized           | when it last began a full sync
 |                          |        | complete lost         | up to when no change is missing; lost-changes.lua
 |                          |        | heard                 | marker-n when it was last heard
+|                          |        | outdated              | when its agent was last refused as too old
 |                          |        | restored              | set by a restore: a polled device's last answer, or 0
 |                          |        | skew shift            | its clock's offset, and the correction to its times
 |                          |        | info heartbeat        | the JSON of its last heartbeat, and their interval

@@ -1,4 +1,3 @@
-import { PROTOCOL_VERSIONS, resolveProtocolVersion } from '../../base/protocol/version.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { runPipelined } from './table-scan.ts'
@@ -32,10 +31,9 @@ export async function readHostIdentities(
   return hostnames.map((hostname, i) => {
     const [session, infoText, connected, helloSource] = records[i]!
     const info = infoText ? parseUntrustedObject(infoText) : undefined
-    const protocol = info && resolveProtocolVersion(info.protocol, 'heartbeatMs' in info)
+    const protocol = typeof info?.protocol === 'number' ? info.protocol : undefined
     const hasSecret = Boolean(owners[i])
-    const isOld = protocol !== undefined && protocol < PROTOCOL_VERSIONS.accessControl
-    // A master of an older release leaves the field of an earlier session in place.
+    // A hello without a secret leaves the field of an earlier session in place.
     const [helloAddress, helloTime] = helloSource?.split(' ') ?? []
     const reported = helloTime === connected ? helloAddress : info?.source
     return {
@@ -43,7 +41,7 @@ export async function readHostIdentities(
       hasSecret,
       protocol,
       // Accepting another agent for the name ends the session, and with it the previous node's access.
-      isKnownByAddress: Boolean(session) && (isOld || !hasSecret),
+      isKnownByAddress: Boolean(session) && !hasSecret,
       source: typeof reported === 'string' ? reported : undefined,
     }
   })

@@ -3,7 +3,6 @@ import { parseQuotaReason } from '../../base/messages/quota-reasons.ts'
 import { nameListSchema } from '../../base/messages/schemas.ts'
 import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { parseReportedLosses } from '../../base/protocol/lost-changes.ts'
-import { resolveProtocolVersion } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { isDefaultHostname } from '../../base/text/net/hostname.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../detect/definitions/baseline.ts'
@@ -21,6 +20,7 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../query/definitions/store-reader.ts'
+import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
 import type { PendingAgent } from '../../settings/enrollment/schema.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
 import type { ValidationStatus } from '../../settings/validations/schema.ts'
@@ -41,7 +41,7 @@ import { correctFutureContacts } from './store-clock.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { measureTables, readHashes, readTables, scanTables, type TableLocation } from './table-scan.ts'
 
-/** Assumed for agents that do not report their heartbeat interval. */
+/** Assumed until an agent has reported its heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
 const MAX_NOTIFICATIONS = 1000
 
@@ -251,9 +251,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   const labels = parseReportedLabels(reported.labels)
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
-    ...(hash.info === undefined
-      ? {}
-      : { protocol: resolveProtocolVersion(reported.protocol, 'heartbeatMs' in reported) }),
+    ...(number('protocol') > 0 && { protocol: number('protocol') }),
     systemStart: number('systemStart'),
     agentStart: number('agentStart'),
     spooledBatches: number('spooledBatches'),
@@ -278,9 +276,10 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     seen: Number(hash.seen ?? 0),
     ...(hash.heard ? { heardAt: Number(hash.heard) } : {}),
     ...(isUnheardSinceRestore(hash, info) && { isRestored: true }),
+    ...(hash.outdated && { outdatedAt: Number(hash.outdated) }),
     skew: Number(hash.skew ?? 0),
     initialized: Number(hash.initialized ?? 0),
-    info,
+    info: addUncollectedTables(info),
     ...(hash.size === undefined ? {} : { bytes: Number(hash.size) }),
     ...parseQuotaState(hash.limited),
     ...(hash.lost && { losses: parseReportedLosses(hash.lost) }),

@@ -243,7 +243,6 @@ test('Redis refuses every function except those of ingest', async () => {
     expect(replies.get('netq_read_access')).toContain('NOPERM')
     const served = names.filter((name) => !replies.get(name)!.includes('NOPERM only the servers'))
     expect(served.sort()).toEqual([
-      'netq_apply',
       'netq_beat',
       'netq_hello',
       'netq_poller_beat',

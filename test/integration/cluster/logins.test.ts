@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { deriveAgentLogin } from '../../../src/access/definitions/agent-login.ts'
 import { AclSynchronizer } from '../../../src/access/logins/acl-synchronizer.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import { probeLocalServices } from '../../../src/cluster/control/observe/local-probe.ts'
 import { listHostsWithoutLogin } from '../../../src/settings/store-access/section.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -112,6 +113,7 @@ test('a logged-in agent can do everything that ingest needs', async () => {
   await admin.hset(keys.cluster, 'probes', 'on')
   const info = {
     version: '1',
+    protocol: PROTOCOL_VERSION,
     systemStart: 0,
     agentStart: 0,
     heartbeatMs: 1000,

@@ -16,6 +16,7 @@ import { findUnrecordedLosses, readLosses } from '../../../src/history/storage/l
 import { StatusChangeObserver } from '../../../src/notifier/status-change-observer.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
+import { encodeHeartbeat } from '../../support/heartbeat.ts'
 import { backfillFrom } from '../../support/history/backfill.ts'
 import { startStore } from '../../support/redis.ts'
 
@@ -31,7 +32,15 @@ let seq: number
 const connection = { get: async () => ({ redis: store.admin, keys }) }
 const sayHello = () => network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', Date.now())
 const sendHeartbeat = () =>
-  network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), '{"unacknowledgedBatches":0}')
+  network.call(
+    'FCALL',
+    'netq_beat',
+    0,
+    'leaf01',
+    'bb',
+    Date.now(),
+    encodeHeartbeat({ unacknowledgedBatches: 0 }),
+  )
 
 async function push(payload: string, count = 1): Promise<void> {
   const batch = [seq, seq + count, Date.now(), '', payload]

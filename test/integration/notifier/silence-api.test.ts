@@ -45,7 +45,7 @@ beforeAll(async () => {
   const port = batchLineEncoders.put('link', 'swp1', JSON.stringify({ interface: 'swp1' }))
   for (const host of ['leaf01', 'leaf02', 'spine01']) {
     await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
-    await redis.admin.call('FCALL', 'netq_apply', 0, host, 'bb', 0, 1, Date.now(), port)
+    await redis.admin.call('FCALL', 'netq_push', 0, host, 'bb', 0, 1, Date.now(), '', port)
   }
   const deps = {
     paths,

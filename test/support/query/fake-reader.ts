@@ -1,5 +1,6 @@
 import { serverStatuses } from '../../../src/base/messages/server-status.ts'
 import type { ClusterView, QueryRequest } from '../../../src/base/protocol/local-api.ts'
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import type { BaselineRows } from '../../../src/detect/definitions/baseline.ts'
 import type { PollStatus } from '../../../src/poller/definitions/poll-status.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
@@ -46,6 +47,7 @@ export function agent(
     initialized: NOW - 2 * HOUR,
     info: {
       version: '0.1.0',
+      protocol: PROTOCOL_VERSION,
       systemStart: NOW - 3 * HOUR,
       agentStart: NOW - 2 * HOUR,
       ntpSync: true,

@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
@@ -22,6 +23,7 @@ export class SearchableNetwork {
   addHost(hostname: string, silentSince?: number): void {
     const info = {
       version: '0.1.0',
+      protocol: PROTOCOL_VERSION,
       systemStart: this.begin,
       agentStart: this.begin,
       ntpSync: true,

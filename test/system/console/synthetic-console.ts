@@ -8,6 +8,7 @@ import { ResponseMemoryBudget } from '../../../src/base/http/response-memory-bud
 import { createLog } from '../../../src/base/platform/log.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import type { QueryRequest } from '../../../src/base/protocol/local-api.ts'
+import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import type {
   ConsoleClusterStatus,
   ConsoleMasterChanges,
@@ -219,6 +220,7 @@ export class SyntheticFabric {
     const isSwitch = node.role !== 'server'
     const info = {
       version: '0.1.0',
+      protocol: PROTOCOL_VERSION,
       systemStart: BEGIN - 30 * 24 * HOUR,
       agentStart: BEGIN,
       ntpSync: true,

@@ -9,6 +9,7 @@ import { readAuditLog } from '../../../src/store/read/audit-log.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import { createSampleAccess } from '../../../src/store/read/sample-access.ts'
 import { readSettledTime } from '../../../src/store/read/store-clock.ts'
+import { encodeHeartbeat } from '../../support/heartbeat.ts'
 import { startSteppedStore } from '../../support/stepped-store.ts'
 
 const DAY_S = 86_400
@@ -60,7 +61,7 @@ test('events, samples, failovers and status ages have true times after the corre
   const { redis, keys } = handle
   const sample = (bytes: number) => send(batchLineEncoders.sample('swp1', `{"rx_bytes":${bytes}}`))
   await whileAhead(async () => {
-    await call('netq_beat', 'leaf01', 'bb', trueNow(), '{}')
+    await call('netq_beat', 'leaf01', 'bb', trueNow(), encodeHeartbeat())
     await Promise.all([setMtu(1500), sample(1), beat(undefined, '10.0.0.6')])
   })
   expectNear(Number(await redis.hget(keys.cluster, 'writable-since')), trueNow())

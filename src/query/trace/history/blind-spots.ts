@@ -14,6 +14,7 @@ import { hasClockSkew } from '../../../network/state/agent-liveness.ts'
 import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import type { AgentRecord } from '../../definitions/store-reader.ts'
+import { addUncollectedTables } from '../../definitions/uncollected-tables.ts'
 
 /** A change that took longer to arrive was spooled. A shorter delay only adds to its uncertainty. */
 const MAX_DELAY_MS = 2000
@@ -179,7 +180,8 @@ export class BlindSpots {
   getAgent(hostname: string, at: number): AgentRecord | undefined {
     const status = this.findStatus(hostname, at)
     if (!status) return undefined
-    const { formerName, info } = status
+    const { formerName } = status
+    const info = addUncollectedTables(status.info)
     const failures = this.listSpots(hostname, at).flatMap(({ table, why }) =>
       table === undefined ? [] : [[table, { since: 0, why }] as const],
     )
@@ -191,7 +193,6 @@ export class BlindSpots {
       seen: this.explain(hostname, at) === undefined ? Number.MAX_SAFE_INTEGER : 0,
       info: {
         ...PLACEHOLDER_AGENT_STATUS.info,
-        ...(info.protocol !== undefined && { protocol: info.protocol }),
         ...(info.unseen && { unseen: info.unseen }),
         ...(info.notProvided && { notProvided: info.notProvided }),
         // The blind spots say when a device did not answer.

@@ -1,16 +1,18 @@
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
 import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline-interfaces.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
 import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { batchLineEncoders, parseLogEntry, type RawStreamEntry } from '../../../../src/base/protocol/batch.ts'
+import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { buildDefaultUserAcl } from '../../../../src/cluster/redis/acl.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { createTempDir, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
+import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -38,7 +40,8 @@ function createPusher(host: string, beforeHeartbeat: () => object | undefined = 
     getAgentInfo: () => {
       const extra = beforeHeartbeat()
       const queued = { spooledBatches: spool.count, spooledBytes: spool.bytes }
-      return { version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued, ...extra }
+      const release = { version: '1', protocol: PROTOCOL_VERSION }
+      return { ...release, systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued, ...extra }
     },
   }
   const state = new PersistentAgentState({ paths, host, servers: [store.address!], log })
@@ -180,4 +183,57 @@ test('logs a bug once with its stack and keeps delivering', async () => {
   expect(log.lines.filter((line) => line.includes('unexpected error'))).toEqual([
     expect.stringMatching(/^WARNING: unexpected error while pushing: simulated bug \[at .*pusher\.test\.ts/),
   ])
+})
+
+describe.each([
+  ['0.1.0', undefined],
+  ['0.4.0', 18],
+])('a fake of an agent of %s', (version, protocol) => {
+  const query = async (question: string, hostname: string, args = {}) =>
+    show({ question, hostname, args }, await store.reader(), Date.now())
+  const readAgent = async (host: string) => (await (await store.reader()).agents((name) => name === host))[0]!
+
+  test('is refused with the reason, and delivers its spool once it is upgraded', async () => {
+    const host = `new-${version}`
+    let release: object = { version, protocol }
+    const { pusher, change, waitForAcks, expectRefusal } = createPusher(host, () => release)
+    for (const key of ['a', 'b']) change(key)
+    pusher.start()
+    await expectRefusal(
+      /too old for the servers, which need netq 0\.5\.0 or later\. Upgrade netq on this node/,
+    )
+    expect(await readLoggedPayloads(host)).toEqual([])
+
+    const listed = await query('agents', host)
+    expect(listed.body).toMatch(new RegExp(`${host} +Rotten +unknown +${version}`))
+    expect(listed.warnings.map(({ code }) => code)).toContain('agents-outdated')
+    const checked = JSON.parse((await query('check-agents', host, { json: true })).body)
+    expect(checked.failedNodes).toMatchObject([
+      { hostname: host, reason: expect.stringMatching(/too old.*upgrade netq on the node to 0\.5\.0/) },
+    ])
+
+    release = { version: MIN_RELEASE, protocol: MIN_PROTOCOL_VERSION }
+    await waitForAcks()
+    expect(await readLoggedPayloads(host)).toEqual(
+      ['a', 'b'].map((key) => batchLineEncoders.put('port', key, '{"size":1}')),
+    )
+    expect(await readAgent(host)).not.toHaveProperty('outdatedAt')
+  })
+
+  test('cannot write after its heartbeat, and its retries do not count as heartbeats', async () => {
+    const host = `known-${version}`
+    const call = (name: string, ...args: (string | number)[]) =>
+      store.admin.call('FCALL', name, 0, host, ...args)
+    const connect = async (session: string) => {
+      await call('netq_hello', 'aa', session, Date.now())
+      const beat = call('netq_beat', session, Date.now(), JSON.stringify({ version, protocol }))
+      await expect(beat).rejects.toThrow(/^FOREIGN this agent is too old/)
+      const push = call('netq_push', session, 0, 1, Date.now(), '', 'D\tlink\tswp1')
+      await expect(push).rejects.toThrow(/^FOREIGN/)
+    }
+    await connect('b1')
+    await store.admin.hset(buildStoreKeys(store.secrets.prefix).agent(host), 'seen', 5000)
+    await connect('b2')
+    expect(await readAgent(host)).toMatchObject({ seen: 5000, mark: 0 })
+  })
 })

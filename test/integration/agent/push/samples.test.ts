@@ -3,11 +3,9 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../../src/agent/agent.ts'
 import { HostSampler } from '../../../../src/agent/sample/host-sampler.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import type { SampleKind } from '../../../../src/stats/definitions/samples.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { LatestSampleReader } from '../../../../src/store/read/latest-samples.ts'
 import { createTempDir, recordingLog } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -63,17 +61,4 @@ test('deletes the interface counters once they are turned off', async () => {
   await first.stop()
   startAgent('leaf02', false, root)
   await until('the counters are gone', async () => (await read('interfaces', 'leaf02')) === undefined)
-})
-
-test('sends only batches to a fake of an older master, and samples once it is upgraded', async () => {
-  const older = buildLuaLibrary(store.secrets.prefix)
-    .replace(`reply[8] = '${PROTOCOL_VERSION}'`, `reply[8] = '${PROTOCOL_VERSIONS.accessControl}'`)
-    .replace("register('netq_sample', put_sample)", '')
-  await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', older)
-  const { log, seen } = startAgent('leaf03', true)
-  await until('the counters are acknowledged', () => seen.acknowledged === 1)
-  expect(await read('resources', 'leaf03')).toBeUndefined()
-  await loadLuaLibrary(store.admin, store.secrets.prefix)
-  await until('the sample is stored', async () => (await read('resources', 'leaf03')) !== undefined)
-  expect(log.lines.join('\n')).not.toMatch(/dropped|refuse|lost/)
 })

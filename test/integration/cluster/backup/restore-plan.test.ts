@@ -12,6 +12,7 @@ import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
 import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
@@ -282,7 +283,7 @@ describe('a node of the backup', () => {
 
   test('that is polled is Fresh only once it responds, although its poller continues from the backup', async () => {
     const toInfo = (answered: number) =>
-      JSON.stringify({
+      encodeHeartbeat({
         device: {
           driver: 'snmp',
           address: 'a',
@@ -340,7 +341,15 @@ describe('a drill', () => {
     await call('netq_assign_devices', 'sw-saved', '127.0.0.1')
     expect(await store.admin.exists(keys.assignments)).toBe(0)
     await call('netq_hello', 'spare', 'a', 'b', Date.now())
-    const reply = (await call('netq_beat', 'spare', 'b', Date.now(), '{}', '', '127.0.0.1')) as string[]
+    const reply = (await call(
+      'netq_beat',
+      'spare',
+      'b',
+      Date.now(),
+      encodeHeartbeat(),
+      '',
+      '127.0.0.1',
+    )) as string[]
     expect([await store.admin.hget(keys.cluster, 'probes'), reply[9]]).toEqual(['on', 'off'])
   })
 

@@ -3,6 +3,7 @@ import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
 import type { ServiceSecrets } from '../../../../src/base/config/secrets.ts'
 import { type AgentStatusResolver, StoreStatsReader } from '../../../../src/cluster/health/store-stats.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -31,7 +32,7 @@ const byVersion: AgentStatusResolver = ({ info }) => ({
 async function agent(host: string, info: object): Promise<void> {
   const call = (...args: (string | number)[]) => redis.admin.call('FCALL', ...args.map(String))
   await call('netq_hello', 0, host, 'ab', 'cd', Date.now())
-  await call('netq_beat', 0, host, 'cd', Date.now(), JSON.stringify(info))
+  await call('netq_beat', 0, host, 'cd', Date.now(), encodeHeartbeat(info))
 }
 
 /** Counts the connections of the reader user. */
@@ -51,7 +52,7 @@ describe('the statistics', () => {
     await agent('leaf02', { version: 'Rotten', spooledBatches: 7, unacknowledgedBatches: 1 })
     await agent('leaf03', { version: 'Rotten', spooledBatches: -3, unacknowledgedBatches: -3 })
     await agent('leaf04', { version: 'Waiting', spooledBatches: 'many', unacknowledgedBatches: 'many' })
-    await redis.admin.call('FCALL', 'netq_apply', 0, 'leaf01', 'cd', 0, 1, 1, 'P\tlink\tswp1\t{"a":1}')
+    await redis.admin.call('FCALL', 'netq_push', 0, 'leaf01', 'cd', 0, 1, 1, '', 'P\tlink\tswp1\t{"a":1}')
     const memory = await redis.admin.info('memory')
     expect(await store.readStats()).toEqual({
       limited: { rows: 0, tables: 0, bytes: 0, changes: 0, pace: 0 },

@@ -69,13 +69,14 @@ async function push(host, ...lines) {
   if (prev === 0) await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
   const reply = await redis.admin.call(
     'FCALL',
-    'netq_apply',
+    'netq_push',
     0,
     host,
     'bb',
     prev,
     prev + 1,
     Date.now(),
+    '',
     lines.join('\n'),
   )
   expect(reply[0]).toBe('OK')

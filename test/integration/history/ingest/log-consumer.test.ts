@@ -16,6 +16,7 @@ import { forEachTransition, type RowTransition } from '../../../../src/history/r
 import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { corruptChunk } from '../../../support/history/backfill.ts'
 import { polledDevice } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -311,7 +312,7 @@ test('records the state of a polled device as soon as the notifier logs it', asy
   const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const { info } = polledDevice('leaf01', { state: 'unreachable' }, {}, ['bgp'])
-  await network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), JSON.stringify(info))
+  await network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), encodeHeartbeat(info))
   const row = '{"status":"Rotten","device":"unreachable"}'
   await store.admin.call('FCALL', 'netq_observe', 0, 'agent', 'leaf01', 'leaf01', row)
   await catchUp(consumer)

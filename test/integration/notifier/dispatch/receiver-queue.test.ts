@@ -227,7 +227,7 @@ test('agents cannot forge events in server-only tables', async () => {
   const network = await redis.as()
   await network.call('FCALL', 'netq_hello', 0, 'evil', 'aa', 'bb', 1000)
   const push = (prev: number, text: string) =>
-    network.call('FCALL', 'netq_apply', 0, 'evil', 'bb', prev, prev + 1, 2000, text)
+    network.call('FCALL', 'netq_push', 0, 'evil', 'bb', prev, prev + 1, 2000, '', text)
   await push(0, 'P\tcluster\tmaster\t{"master":"10.0.0.5","why":"x"}\nP\tagent\tevil\t{"status":"Fresh"}')
   await push(1, 'P\tcluster\tmaster\t{"master":"10.0.0.66","why":"x"}\nP\tagent\tevil\t{"status":"Rotten"}')
   await rotten('a')

@@ -4,7 +4,6 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { deriveReadCredential } from '../../../../src/access/definitions/read-access.ts'
 import { toErrorReply } from '../../../../src/base/http/reply.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
-import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { ReadAuthorizer } from '../../../../src/query/access/read-authorizer.ts'
 import { TokenAuthenticator } from '../../../../src/query/service/token-authenticator.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -13,6 +12,7 @@ import {
   type LocalRedisConnection,
 } from '../../../../src/store/client/local-connection.ts'
 import { readReadAccess } from '../../../../src/store/settings/scalar.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const SECRET = 's'.repeat(43)
@@ -20,12 +20,6 @@ const DIGEST = createHash('sha1').update(SECRET).digest('hex')
 const CREDENTIAL = deriveReadCredential(DIGEST, 'leaf01')
 const NODE = '10.0.0.11'
 const UNKNOWN_CLIENT = '10.0.0.99'
-/** What the heartbeats of each release contain. */
-const INFO = {
-  f0105f5: {},
-  '4e69027': { heartbeatMs: 30_000 },
-  current: { protocol: PROTOCOL_VERSION, source: NODE },
-}
 const log = createLog('test', 'error')
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -54,11 +48,11 @@ afterEach(async () => {
   await store.stop()
 })
 
-/** Makes the calls that an agent of the release makes when it connects. */
-async function enroll(hostname: string, release: keyof typeof INFO, secret?: string): Promise<void> {
+/** Makes the calls that an agent makes when it connects. */
+async function enroll(hostname: string, secret?: string): Promise<void> {
   const session = randomUUID()
   await call('netq_hello', hostname, 'a1', session, Date.now(), ...(secret ? [secret, NODE, ''] : []))
-  await call('netq_beat', hostname, session, Date.now(), JSON.stringify(INFO[release]))
+  await call('netq_beat', hostname, session, Date.now(), encodeHeartbeat({ source: NODE }))
 }
 
 /** Resolves to 'allowed', or to the status and code of the refusal. */
@@ -84,9 +78,9 @@ it('a new store starts at enrolled, and the store of an older release stays open
   expect(await ask(UNKNOWN_CLIENT)).toBe('allowed')
 })
 
-it('a current agent with a secret is recognized by its credential, and never by its address', async () => {
-  await enroll('leaf01', 'current', SECRET)
-  await enroll('leaf02', 'current', 'o'.repeat(43))
+it('an agent with a secret is recognized by its credential, and never by its address', async () => {
+  await enroll('leaf01', SECRET)
+  await enroll('leaf02', 'o'.repeat(43))
   expect(await ask(UNKNOWN_CLIENT, `leaf01 ${CREDENTIAL}`)).toBe('allowed')
   const others = [
     undefined,
@@ -100,8 +94,8 @@ it('a current agent with a secret is recognized by its credential, and never by 
 })
 
 it('a read credential cannot be used to write', async () => {
-  await enroll('leaf01', 'current', SECRET)
-  await expect(enroll('leaf01', 'current', CREDENTIAL)).rejects.toThrow('belongs to another agent')
+  await enroll('leaf01', SECRET)
+  await expect(enroll('leaf01', CREDENTIAL)).rejects.toThrow('belongs to another agent')
 })
 
 it('the public fingerprint of a pre-approved host yields no credential', async () => {
@@ -112,51 +106,39 @@ it('the public fingerprint of a pre-approved host yields no credential', async (
 
 it('an agent that awaits approval cannot read', async () => {
   await call('netq_enrolment', 'approve')
-  await expect(enroll('leaf01', '4e69027', SECRET)).rejects.toThrow('needs approval')
+  await expect(enroll('leaf01', SECRET)).rejects.toThrow('needs approval')
   expect([await ask(NODE), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
 })
 
-it('an old node and a node without a secret are recognized by the address of their agent', async () => {
-  await enroll('leaf01', '4e69027', SECRET)
-  await store.admin.hset(keys.state('address', 'leaf01'), `${UNKNOWN_CLIENT}/24 swp1`, '')
-  expect([await ask(NODE), await ask(`::ffff:${NODE}`), await ask(UNKNOWN_CLIENT)]).toEqual([
-    'allowed',
-    'allowed',
-    REFUSED,
-  ])
-  await enroll('switch', 'current')
-  expect([await ask(NODE, 'switch'), await ask(UNKNOWN_CLIENT, 'switch')]).toEqual(['allowed', REFUSED])
+it('a node without a secret is recognized by its name and the address of its agent', async () => {
+  await enroll('switch')
+  expect([await ask(NODE, 'switch'), await ask(`::ffff:${NODE}`, 'switch')]).toEqual(['allowed', 'allowed'])
+  expect([await ask(UNKNOWN_CLIENT, 'switch'), await ask(NODE)]).toEqual([REFUSED, REFUSED])
 })
 
-it('an agent that reported no address is recognized by the addresses of its interfaces', async () => {
-  await enroll('leaf01', 'f0105f5')
-  const rows = [`${NODE}/24 eth0`, '2001:db8::11/64 eth0', 'fe80::1/64 eth0', '172.17.0.1/16 docker0']
-  for (const key of rows) await store.admin.hset(keys.state('address', 'leaf01'), key, '')
-  for (const address of [NODE, '2001:db8::11']) expect(await ask(address), address).toBe('allowed')
-  for (const address of [UNKNOWN_CLIENT, 'fe80::1', '172.17.0.1'])
-    expect(await ask(address), address).toBe(REFUSED)
-})
-
-it('an address loses access when its node is upgraded or another agent is accepted', async () => {
-  await enroll('leaf01', '4e69027', SECRET)
-  expect(await ask(NODE)).toBe('allowed')
-  await enroll('leaf01', 'current', SECRET)
-  expect(await ask(NODE)).toBe(REFUSED)
-  await enroll('leaf01', '4e69027', SECRET)
+it('an address loses access when its agent gets a secret, and a credential when another is accepted', async () => {
+  await enroll('leaf01')
+  expect(await ask(NODE, 'leaf01')).toBe('allowed')
+  await enroll('leaf01', SECRET)
+  expect(await ask(NODE, 'leaf01')).toBe(REFUSED)
   await call('netq_accept', 'leaf01', 'f'.repeat(16))
-  expect([await ask(NODE), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
+  expect([await ask(NODE, 'leaf01'), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
 })
 
 it('a decommissioned host loses access at once', async () => {
-  await enroll('leaf01', '4e69027', SECRET)
-  const askBothWays = async () => [await ask(NODE), await ask(UNKNOWN_CLIENT, `leaf01 ${CREDENTIAL}`)]
+  await enroll('leaf01', SECRET)
+  await enroll('switch')
+  const askBothWays = async () => [
+    await ask(NODE, 'switch'),
+    await ask(UNKNOWN_CLIENT, `leaf01 ${CREDENTIAL}`),
+  ]
   expect(await askBothWays()).toEqual(['allowed', 'allowed'])
-  await call('netq_purge', 'leaf01')
+  for (const hostname of ['leaf01', 'switch']) await call('netq_purge', hostname)
   expect(await askBothWays()).toEqual([REFUSED, REFUSED])
 })
 
 it.each(['token', 'a mode of a later release'])('%s refuses enrolled nodes', async (mode) => {
-  await enroll('leaf01', '4e69027', SECRET)
+  await enroll('leaf01', SECRET)
   await call('netq_read_access', mode)
   expect(await ask(NODE, `leaf01 ${CREDENTIAL}`)).toBe('401 reader-needs-token')
 })

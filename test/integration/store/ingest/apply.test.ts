@@ -9,6 +9,7 @@ import {
 } from '../../../../src/base/protocol/batch.ts'
 import { isSampleInterfaceName } from '../../../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
 
@@ -43,7 +44,8 @@ async function createAgent() {
     call,
     state,
     log,
-    apply: (prev: number, seq: number, payload: string) => call('netq_apply', 'bb', prev, seq, 2000, payload),
+    apply: (prev: number, seq: number, payload: string) =>
+      call('netq_push', 'bb', prev, seq, 2000, '', payload),
   }
 }
 
@@ -59,7 +61,7 @@ async function readHostStats(host: string): Promise<Record<string, string>[]> {
   return entries.map(([, fields]) => Object.fromEntries(pairs(fields))).filter(({ h }) => h === host)
 }
 
-describe('netq_apply', () => {
+describe('a batch', () => {
   test('applies the next batch to the state and the log', async () => {
     const { apply, state, log } = await createAgent()
     expect((await apply(0, 1, 'P\tlink\tswp1\t{"mtu":1}\nP\tlink\tswp2\t{"mtu":2}')).slice(0, 2)).toEqual([
@@ -88,10 +90,10 @@ describe('netq_apply', () => {
     expect((await readHostLog(host))[0]!.before).toEqual(['', '{"mtu":1}', '{"mtu":2}', ''])
   })
 
-  test('replies KNOWN to a batch that was already applied, and changes nothing', async () => {
+  test('is acknowledged again if it was already applied, and changes nothing', async () => {
     const { apply, state, log } = await createAgent()
     await apply(0, 1, 'P\tlink\tswp1\t{"mtu":1}')
-    expect((await apply(0, 1, 'P\tlink\tswp1\t{"mtu":9}')).slice(0, 2)).toEqual(['KNOWN', '1'])
+    expect((await apply(0, 1, 'P\tlink\tswp1\t{"mtu":9}')).slice(0, 2)).toEqual(['OK', '1'])
     expect(await state()).toEqual({ swp1: '{"mtu":1}' })
     expect(await log()).toHaveLength(1)
   })
@@ -155,8 +157,8 @@ describe('netq_apply', () => {
   ])('agrees with isSampleInterfaceName that %j is %s', async (name, isValid) => {
     const { host, apply } = await createAgent()
     expect(isSampleInterfaceName(name)).toBe(isValid)
-    const applied = apply(0, 1, `A\tinterface-stats\t${name}\t{}`)
-    await (isValid ? applied : expect(applied).rejects.toThrow(/REFUSED .*not a valid sample/))
+    const [status, , , , , , reason] = await apply(0, 1, `A\tinterface-stats\t${name}\t{}`)
+    expect(`${status} ${reason}`).toMatch(isValid ? /^OK $/ : /^REFUSED .*not a valid sample/)
     expect(await readHostStats(host)).toMatchObject(isValid ? [{ d: `${name}\t{}` }] : [])
   })
 
@@ -166,7 +168,7 @@ describe('netq_apply', () => {
     const measureOffset = async (behindMs: number, session: string, seq: number) => {
       const now = Date.now()
       await call('netq_hello', 'aa', session, now - behindMs)
-      await call('netq_apply', session, seq - 1, seq, now - 60_000 - behindMs, sample)
+      await call('netq_push', session, seq - 1, seq, now - 60_000 - behindMs, '', sample)
       return Number((await readHostStats(host)).at(-1)!.t) - (now - 60_000)
     }
     expect(await measureOffset(4000, 'e1', 1)).toBe(-4000)
@@ -188,9 +190,9 @@ describe('netq_apply', () => {
     const now = Date.now()
     const behind = now - 946_684_830_000
     await call('netq_hello', 'aa', 'e1', now - behind)
-    await call('netq_apply', 'e1', 0, 1, now - behind - 60_000, 'P\tlink\ta\t{"mtu":1}')
-    await call('netq_apply', 'e1', 1, 2, now - behind - 3_600_000, 'P\tlink\tb\t{"mtu":1}')
-    await call('netq_beat', 'e1', Date.now(), '{}')
+    await call('netq_push', 'e1', 0, 1, now - behind - 60_000, '', 'P\tlink\ta\t{"mtu":1}')
+    await call('netq_push', 'e1', 1, 2, now - behind - 3_600_000, '', 'P\tlink\tb\t{"mtu":1}')
+    await call('netq_beat', 'e1', Date.now(), encodeHeartbeat())
     for (const [key, age] of [
       ['a', 60_000],
       ['b', 3_600_000],
@@ -200,18 +202,18 @@ describe('netq_apply', () => {
       expect(Math.abs(now - age - seen)).toBeLessThan(10_000)
     }
     // A future time is clamped to the time of receipt, and a negative one to 0.
-    await call('netq_apply', 'e1', 2, 3, Date.now() + 3_600_000, 'P\tlink\tc\t{"mtu":1}')
+    await call('netq_push', 'e1', 2, 3, Date.now() + 3_600_000, '', 'P\tlink\tc\t{"mtu":1}')
     const [received, seen] = await readTimes('c')
     expect(seen).toBe(received)
     await call('netq_hello', 'aa', 'e2', Date.now() + 3_600_000)
-    await call('netq_apply', 'e2', 3, 4, 5, 'P\tlink\td\t{"mtu":1}')
+    await call('netq_push', 'e2', 3, 4, 5, '', 'P\tlink\td\t{"mtu":1}')
     expect((await readTimes('d'))[1]).toBe(0)
   })
 
   test('replaces a sample time in the future with the time of receipt', async () => {
     const { host, call } = await createAgent()
     await call('netq_hello', 'aa', 'ee', Date.now())
-    await call('netq_apply', 'ee', 0, 1, Date.now() + 3_600_000, 'A\tinterface-stats\tswp1\t{}')
+    await call('netq_push', 'ee', 0, 1, Date.now() + 3_600_000, '', 'A\tinterface-stats\tswp1\t{}')
     expect(Math.abs(Number((await readHostStats(host))[0]!.t) - Date.now())).toBeLessThan(60_000)
   })
 
@@ -236,7 +238,8 @@ describe('netq_apply', () => {
     const { apply, state, log } = await createAgent()
     await apply(0, 1, 'P\tlink\tswp1\t{"mtu":1}')
     const payload = line === '' ? '' : `P\tlink\tswp1\t{"mtu":7}\n${line}`
-    await expect(apply(1, 2, payload)).rejects.toThrow(/REFUSED .+/)
+    const [status, , , , , seq, reason] = await apply(1, 2, payload)
+    expect(`${status} ${seq} ${reason}`).toMatch(/^REFUSED 2 .+/)
     expect(await state()).toEqual({ swp1: '{"mtu":1}' })
     expect(await log()).toHaveLength(1)
     expect((await apply(1, 2, 'D\tlink\tswp1')).slice(0, 2)).toEqual(['OK', '2'])
@@ -250,7 +253,7 @@ describe('netq_apply', () => {
     [1.5, 2],
   ])('rejects the sequence numbers %s and %s', async (prev, seq) => {
     const { call } = await createAgent()
-    await expect(call('netq_apply', 'bb', prev, seq, 2000, 'D\tlink\tswp1')).rejects.toThrow(/REFUSED/)
+    expect((await call('netq_push', 'bb', prev, seq, 2000, '', 'D\tlink\tswp1'))[0]).toBe('REFUSED')
   })
 
   test('never stores anything but rows, whatever the payload', async () => {
@@ -262,10 +265,9 @@ describe('netq_apply', () => {
     )
     await fc.assert(
       fc.asyncProperty(fc.array(fragment, { maxLength: 12 }), async (pieces) => {
-        const reply = await apply(lastSeq, lastSeq + 1, pieces.join('')).catch((error: Error) => {
-          expect(error.message).toMatch(/REFUSED/)
-        })
-        if (reply) lastSeq = Number(reply[1])
+        const [status, applied] = await apply(lastSeq, lastSeq + 1, pieces.join(''))
+        expect(['OK', 'REFUSED']).toContain(status)
+        lastSeq = Number(applied)
         for (const row of Object.values(await state())) expect(row).toMatch(/^\{[^\n]*\}$/)
       }),
       { numRuns: countRuns(400) },
@@ -300,7 +302,7 @@ test('a heartbeat that is not strict JSON is rejected', async () => {
 test("a heartbeat's list of unreadable tables is validated and size-limited", async () => {
   const { call } = await createAgent()
   const beat = (unreadable: unknown) =>
-    call('netq_beat', 'bb', 1000, JSON.stringify({ version: '0.2.0', unreadable, newer: [1] }))
+    call('netq_beat', 'bb', 1000, encodeHeartbeat({ version: '0.2.0', unreadable, newer: [1] }))
   const entry = { since: 1795446667087, read: 1795446667000, why: 'vtysh did not end within 10 s' }
   const many = (n: number) =>
     Object.fromEntries(Array.from({ length: n }, (_, i) => [`t${i}`, { since: 1, why: '' }]))
@@ -332,7 +334,7 @@ test('the heartbeat interval is clamped, and defaults to 30 s', async () => {
     ['{"heartbeatMs":-5}', 1000],
     ['{"heartbeatMs":"often"}', 30_000],
   ]) {
-    await call('netq_beat', 'bb', 1000, info!)
+    await call('netq_beat', 'bb', 1000, encodeHeartbeat(JSON.parse(info!)))
     expect(Number(await store.admin.hget(keys.agent(host), 'heartbeat')), String(info)).toBe(expected)
   }
 })
@@ -340,7 +342,7 @@ test('the heartbeat interval is clamped, and defaults to 30 s', async () => {
 describe('the writer of a host', () => {
   test('keeps its name between two heartbeats, even with a long interval', async () => {
     const { host, call } = await createAgent()
-    await call('netq_beat', 'bb', 1000, '{"heartbeatMs":300000}')
+    await call('netq_beat', 'bb', 1000, encodeHeartbeat({ heartbeatMs: 300000 }))
     const helloAfterSilence = async (ms: number) => {
       await store.admin.hset(keys.agent(host), 'seen', Date.now() - ms)
       return call('netq_hello', 'cc', 'dd', 1000)
@@ -374,7 +376,7 @@ describe('an unauthenticated network client', () => {
   })
 
   test('is rejected by every server-only function before it reads anything', async () => {
-    const forAgents = ['netq_apply', 'netq_beat', 'netq_hello', 'netq_push', 'netq_sample', 'netq_vouched']
+    const forAgents = ['netq_beat', 'netq_hello', 'netq_push', 'netq_sample', 'netq_vouched']
     const [library] = (await store.admin.call('FUNCTION', 'LIST')) as unknown[][]
     const functions = library![library!.indexOf('functions') + 1] as string[][]
     const forPollers = ['netq_poller_beat', 'netq_poller_hello', 'netq_poller_logins', 'netq_poller_reach']

@@ -71,9 +71,6 @@ test('batches within the limit are applied, and the next call gets the error', a
   const push = await createAgent('leaf01')
   expect(await push([put('a')], [put('b')], [put('c')], [put('d')])).toBe('OK 2')
   expect(await push([put('c')], [put('d')])).toMatch(/^LIMITED rows/)
-  // Agents that predate netq_push get the same error.
-  const legacyCall = network.call('FCALL', 'netq_apply', 0, 'leaf01', 'bb', 2, 3, 5, put('c'))
-  await expect(legacyCall).rejects.toThrow(/^LIMITED rows 2/)
 })
 
 test('the table limit applies to both puts and full syncs', async () => {

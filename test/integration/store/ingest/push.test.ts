@@ -13,7 +13,6 @@ import {
 } from '../../../../src/base/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { buildLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -253,7 +252,7 @@ describe('IngestSession', () => {
   const lastEntries = async (n: number) =>
     (await readLog(store.admin, keys.log)).slice(-n).map(({ seq, text, resent }) => ({ seq, text, resent }))
 
-  async function runSession() {
+  test('pushes several batches in one call', async () => {
     const redis = await connect({ host: store.address, port: REDIS_PORT })
     const session = new IngestSession(store.address, redis, `leaf${++hosts}`, randomUUID())
     try {
@@ -269,21 +268,6 @@ describe('IngestSession', () => {
       )
     } finally {
       redis.disconnect()
-    }
-  }
-
-  test('pushes several batches in one call', runSession)
-
-  test('falls back to one call per batch if the master has no netq_push', async () => {
-    const legacySource = buildLuaLibrary(store.secrets.prefix)
-      .replace("register('netq_push', push)", '')
-      .replace(/, 'push',[^}]*}/, ' }')
-    expect(legacySource).not.toContain("'push'")
-    await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', legacySource)
-    try {
-      await runSession()
-    } finally {
-      await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', buildLuaLibrary(store.secrets.prefix))
     }
   })
 })

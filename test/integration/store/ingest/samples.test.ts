@@ -37,7 +37,7 @@ async function createAgent() {
       for (const [name, counters] of Object.entries(ports))
         payloads.add(batchLineEncoders.sample(name, JSON.stringify(counters)))
       for (const payload of payloads.finish())
-        await call('netq_apply', 'bb', seq, ++seq, START + seconds * 1000, payload)
+        await call('netq_push', 'bb', seq, ++seq, START + seconds * 1000, '', payload)
     },
     read: async <Kind extends SampleKind>(kind: Kind, earlier?: 'baseline') =>
       (await new LatestSampleReader(kind, earlier).read(handle)).get(host),

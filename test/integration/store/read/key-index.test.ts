@@ -31,13 +31,14 @@ async function push(host: string, lines: readonly string[]): Promise<void> {
   if (prev === 0) await store.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
   const reply = await store.admin.call(
     'FCALL',
-    'netq_apply',
+    'netq_push',
     0,
     host,
     'bb',
     prev,
     prev + 1,
     Date.now(),
+    '',
     lines.join('\n'),
   )
   expect((reply as string[])[0]).toBe('OK')

@@ -139,15 +139,3 @@ test('returns each stable row exactly once from a table that changes during the 
   expect(new Set(prefixes).size).toBe(prefixes.length)
   for (let n = 10_000; n < 20_000; n++) expect(prefixes.includes(`p${n}`), `p${n}`).toBe(true)
 })
-
-test.each([
-  ['build f0105f5', { version: '0.1.0', stats: false }, 1],
-  ['build 4e69027', { version: '0.1.0', stats: false, heartbeatMs: 30_000 }, 2],
-  ['release 0.2.0', { version: '0.2.0', protocol: 3, heartbeatMs: 30_000 }, 3],
-])('the protocol version of an agent of %s is known from its first heartbeat', async (_, info, protocol) => {
-  const reader = await store.reader()
-  await store.admin.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', Date.now())
-  expect((await reader.agents())[0]!.info).not.toHaveProperty('protocol')
-  await store.admin.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), JSON.stringify(info))
-  expect((await reader.agents())[0]!.info.protocol).toBe(protocol)
-})

@@ -5,6 +5,7 @@ import { batchLineEncoders, parseBatchPayload } from '../../../../src/base/proto
 import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { removeHosts } from '../../../../src/store/settings/remove-hosts.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -54,7 +55,15 @@ test('removes a silent host with all its keys, logs it, and leaves other hosts a
 
 test('waits longer for a host with a slow heartbeat, and a returning host starts over', async () => {
   await createHost('slow')
-  await network.call('FCALL', 'netq_beat', 0, 'slow', 'bb', Date.now(), '{"heartbeatMs":60000}')
+  await network.call(
+    'FCALL',
+    'netq_beat',
+    0,
+    'slow',
+    'bb',
+    Date.now(),
+    encodeHeartbeat({ heartbeatMs: 60000 }),
+  )
   await makeSilent('slow', 170_000)
   expect(await remove('slow')).toEqual({ gone: [], heard: ['slow'] })
   await makeSilent('slow', 185_000)

@@ -177,11 +177,6 @@ it.each<[string, Partial<Server>, ReturnType<typeof agent>, string[]]>([
   expect(exit).toBe(failed.length)
 })
 
-it('passes with an older agent, and says that its paths are untested', async () => {
-  const { exit, warnings } = await check({}, 'cluster', {}, {}, agent('leaf01', {}, { protocol: 14 }))
-  expect([exit, ...warnings.map(({ code }) => code)]).toEqual([0, 'agent-paths-untested'])
-})
-
 it('does not pass if the servers cannot be queried', async () => {
   const failingLoader = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
   const reader = new FakeReader([agent('leaf01')])

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
+import { listNumbers, readLimit, runCheck } from '../../../support/limits.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { agent } from '../../../support/query/fake-reader.ts'
 import { twoSites } from '../../../support/query/tunnel-network.ts'
 import { overlay } from '../../query/trace/helpers.ts'
 
@@ -152,18 +151,5 @@ it.each(['link', 'route'])(
     if (table === 'link') network.link('spine01', 'swp9', { alias: huge })
     else network.route('spine01', '10.0.0.11/32', [], { metric: 9, protocol: huge })
     expect((await runCheck(network, 'reachability')).outcome).toBe('cut short')
-  },
-)
-
-it.each(listSides('MAX_LISTED_HOSTS', 'old-agents'))(
-  'a warning accounts for all of %i old agents',
-  async (count) => {
-    const network = new FakeNetwork()
-    for (const n of listNumbers(count))
-      network.node(`old${n}`).agents.set(`old${n}`, agent(`old${n}`, {}, { protocol: 1 }))
-    const { facts } = (await runCheck(network, 'rip')).notes.find(
-      ({ code }) => code === 'samples-unsupported',
-    )
-    expect(facts.hosts.length + facts.more).toBe(count)
   },
 )

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { reachabilityCheck } from '../../../../src/detect/checks/reachability.ts'
 import { LiveModel } from '../../../../src/detect/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/detect/monitor/monitor.ts'
@@ -865,13 +864,14 @@ describe.each(['server02', 'leaf02'])('after the upgrade of the agent on %s', (h
     putChain(network, node, 'input', ['icmp type echo-request drop'])
   async function upgrade() {
     const network = createNetwork()
-    const install = (node: string, protocol: number) =>
-      network.agents.set(node, agent(node, {}, { protocol }))
-    for (const node of network.agents.keys()) install(node, PROTOCOL_VERSIONS.baseline)
-    install(hostname, PROTOCOL_VERSIONS.alerts)
+    network.agents.set(hostname, agent(hostname, {}, { notProvided: ['ruleset'] }))
     const run = startMonitor(network)
     await run(200)
-    install(hostname, PROTOCOL_VERSIONS.baseline)
+    // As releases 0.3.0 to 0.5.0 stored it, for an agent of 0.2.0.
+    const learned = Baseline.of(network.baseline)
+    network.save(learned.planEdit(learned.expectations, true, new Set([hostname])))
+    await run(200)
+    network.agents.set(hostname, agent(hostname))
     await run(40)
     return { network, run }
   }

@@ -1,7 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { agent, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
+import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 /** Two switches, and a monitored server without lldpd on a's swp2. */
@@ -62,13 +61,10 @@ it('passes beside a host that only sends LLDP, but not if that is all that was s
   expect((await check(network, 'interfaces', { include: true, tests: '7' })).exit).toBe(2)
 })
 
-it('passes beside a team that an old agent cannot read, but not if teamd is silent', async () => {
+it('does not pass beside a team if teamd is silent', async () => {
   const network = createNetwork().change('a', 'swp1', { master: 'team0' })
   network.link('a', 'team0', { type: 'team', mode: null, members: ['swp1'], active: null })
-  network.agents.set('a', agent('a', {}, { protocol: 2 }))
-  expect(await check(network, 'interfaces')).toMatchObject({ exit: 0, unknownNodes: [{ test: 'LACP' }] })
-  network.agents.set('a', agent('a', {}, { protocol: PROTOCOL_VERSION }))
-  expect((await check(network, 'interfaces')).exit).toBe(2)
+  expect(await check(network, 'interfaces')).toMatchObject({ exit: 2, unknownNodes: [{ test: 'LACP' }] })
 })
 
 const AGAINST = { against: true, 'text-endtime': '1h', json: true } as const

@@ -90,16 +90,11 @@ describe('show resource-util', () => {
 })
 
 test('names the hosts without samples, by cause', async () => {
-  const agents = [
-    currentAgent('new'),
-    currentAgent('off', false),
-    agent('old', {}, { protocol: 2, stats: true }),
-  ]
+  const agents = [currentAgent('new'), currentAgent('off', false)]
   const { warnings } = await run('ethtool-stats', { 'physical-port': 'swp1', rx: true }, {}, agents)
   expect(warnings.split('\n')).toEqual([
     expect.stringContaining('no sample from new.'),
     expect.stringMatching(/not collected on off\. .*netq config add stats/),
-    expect.stringContaining('the agent on old is too old'),
   ])
 })
 
