@@ -6,7 +6,7 @@ import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 
-/** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
+/** Budget for the unreadable tables. The store accepts 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES
 /** Maximum reason lengths, tried in order until the list fits the budget. */
 const REASON_LENGTHS = [120, 60, 20, 10, 0]

@@ -56,7 +56,7 @@ export const assignedPairsSchema = z
 /** They count toward `MAX_ASSIGNED_PAIRS`. */
 export const MAX_FLOW_PROBES = 4
 
-/** The probe of an intent rule: a TCP connection, or without a port a ping. Older agents get none. */
+/** The probe of an intent rule: a TCP connection, or without a port a ping. */
 export const flowProbeSchema = probePairSchema
   .pick({ vrf: true, source: true, target: true })
   .extend({ kind: z.literal('flow'), port: z.int().min(1).max(65_535).nullable() })

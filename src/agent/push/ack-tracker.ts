@@ -12,8 +12,7 @@ const MAX_CHECKPOINTS = 2000
 interface Checkpoint {
   readonly seq: number
   readonly time: number
-  /** Undefined until the current master has reported one. */
-  marker: number | undefined
+  marker: number
 }
 
 type StoreReply = Pick<ClusterInfo, 'lastAppliedSeq' | 'flush'>
@@ -27,8 +26,7 @@ export class AckTracker {
   /** The last batch that the master has applied and, in a cluster, that a replica has confirmed. */
   acknowledgedSeq = 0
   private checkpoints: Checkpoint[] = []
-  /** Undefined if the master is of a release that does not report it. */
-  private flush: FlushProgress | undefined
+  private flush: FlushProgress = { marker: 0, onMajority: 0, onAll: 0 }
 
   constructor(spool: Pick<Spool, 'count' | 'trim'>) {
     this.spool = spool
@@ -40,8 +38,7 @@ export class AckTracker {
    */
   resetTo(reply: StoreReply): void {
     this.checkpoints = this.checkpoints.filter(({ seq }) => seq <= reply.lastAppliedSeq)
-    for (const checkpoint of this.checkpoints) checkpoint.marker = undefined
-    this.flush = undefined
+    for (const checkpoint of this.checkpoints) checkpoint.marker = reply.flush.marker
     this.acknowledgedSeq = reply.lastAppliedSeq
     this.record(reply)
   }
@@ -54,8 +51,7 @@ export class AckTracker {
       throw new Error(`the store went back from batch ${this.acknowledgedSeq} to batch ${seq}`)
     const { checkpoints } = this
     const time = performance.now()
-    const marker = flush?.marker
-    if (!this.flush) for (const checkpoint of checkpoints) checkpoint.marker = marker
+    const { marker } = flush
     this.flush = flush
     this.acknowledgedSeq = seq
     const last = checkpoints.at(-1)
@@ -78,9 +74,8 @@ export class AckTracker {
    * A majority is enough for a power loss, but Sentinel can promote the third server, and a single server can
    * be restored from a backup. The minimum retention covers both.
    */
-  private isSafe({ time, marker = Number.POSITIVE_INFINITY }: Checkpoint, now: number): boolean {
+  private isSafe({ time, marker }: Checkpoint, now: number): boolean {
     const isOld = now - time > MIN_RETENTION_MS
-    if (!this.flush) return isOld
     return marker < this.flush.onAll || (isOld && marker < this.flush.onMajority)
   }
 }

@@ -6,7 +6,7 @@ import { readShortFile } from '../sources/sysctl.ts'
 
 const PROC_NET_DEV = '/proc/net/dev'
 
-/** These are sent even if they are 0, because an absent one is unknown. Older servers ignore them. */
+/** These are sent even if they are 0, because an absent one is unknown. */
 type LinkFields = Pick<InterfaceSample, 'carrier_changes' | 'speed_mbps'>
 
 /** The columns of /proc/net/dev after the interface name; '' is a counter that is not collected. */

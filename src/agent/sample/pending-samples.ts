@@ -9,10 +9,7 @@ import {
 import type { SampleSink } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 
-/**
- * Holds the newest unsent sample of each kind. Samples are not spooled: the store keeps only the latest, and
- * a master of an older release would reject a batch that contained one.
- */
+/** Holds the newest unsent sample of each kind. Samples are not spooled: the store keeps only the latest. */
 export class PendingSamples implements SampleSink {
   private readonly log: ThrottledLog
   /** `at` is in performance.now() time, so that a clock step does not misdate a sample. */

@@ -64,7 +64,7 @@ export function toErrorReply(error: unknown, log: Pick<Logger, 'warning' | 'erro
   })
 }
 
-/** Converts an error to plain text for older clients, which would print a problem document as is. */
+/** Converts an error to plain text for a client that does not accept a problem document, such as curl. */
 export function negotiateErrorFormat({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }

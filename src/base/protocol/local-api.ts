@@ -108,7 +108,7 @@ export const EXIT_NEEDS_CONFIRMATION = 10
 /** Response headers for warnings (URI-encoded) and for a nonzero exit status. */
 export const WARNING_HEADER = 'x-netq-note'
 export const EXIT_STATUS_HEADER = 'x-netq-exit'
-/** The code of each line of WARNING_HEADER, separated by commas. Releases before 0.3.0 never send it. */
+/** The code of each line of WARNING_HEADER, separated by commas. */
 export const NOTE_CODES_HEADER = 'x-netq-note-codes'
 
 /** Starts the last line of a streamed response. The CLI reads the exit status from it and hides it. */

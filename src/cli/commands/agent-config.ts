@@ -344,7 +344,7 @@ export const rotateAgentSecret: CommandHandler = async (_args, context) => {
     if (!existsSync(paths.agentNextSecret))
       return succeed(io, 'Rotated the agent secret. The servers no longer accept the old one.')
   await io.out(
-    'The servers have not accepted the new secret yet, so the old one may still be valid. The agent completes the rotation when it reaches a master with netq 0.3.0. To check it: netq config show server\n',
+    'The servers have not accepted the new secret yet, so the old one may still be valid. The agent completes the rotation when it reaches the master. To check it: netq config show server\n',
   )
   return EXIT_STATUS.indeterminate
 }

@@ -18,7 +18,7 @@ export interface LocalAgentState {
   readonly newerFormat?: number
 }
 
-/** Agents of every release update their status at least once a minute. Two missed updates suggest a hang. */
+/** Agents update their status at least once a minute. Two missed updates suggest a hang. */
 const MAX_STATUS_AGE_MS = 120_000
 
 /** @param pid PID of the running agent; a status file left by an earlier process is ignored */

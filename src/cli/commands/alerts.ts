@@ -72,7 +72,6 @@ export const silenceCommands: AdminCommandSpecs = {
     route: endSilenceRoute,
     body: (args) => ({ name: args.name, interface: args.interface }),
   },
-  // On the route of the form without `from`, an older server would ignore the start and silence at once.
   [`add notifier silence <key> <value> from <start> ${SILENCE_END} [weekly] ${COMMENT}`]: {
     summary: 'Silence matching events from a later time on',
     values: { ...RULE_HELP, ...WINDOW_HELP },

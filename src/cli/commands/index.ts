@@ -10,7 +10,6 @@ import { TRACE_CHECK } from '../../settings/validations/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
-import { toPortableTimes } from '../core/time-arguments.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
@@ -96,7 +95,7 @@ function toTraceResultsCommand(keyword: string, { name, usage }: QuerySpec, summ
     queryName: name,
     request: (args) => ({
       path: runQueryRoute.path,
-      body: { question: name, args: { ...toPortableTimes(args, Date.now()), check: TRACE_CHECK } },
+      body: { question: name, args: { ...args, check: TRACE_CHECK } },
     }),
   }
 }

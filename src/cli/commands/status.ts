@@ -27,7 +27,7 @@ const OPTIONAL_COVERAGE = [
   { key: 'probesOn', subject: 'paths by ping', command: 'netq set probes on' },
 ] as const
 
-/** Returns null if the server did not respond. A server of an earlier release omits some settings. */
+/** Returns null if the server did not respond. */
 function listUnwatched(alerts: AlertsResponse | undefined): { subject: string; command: string }[] | null {
   if (!alerts) return null
   return OPTIONAL_COVERAGE.flatMap(({ key, ...gap }) => (alerts[key] === false ? gap : []))

@@ -16,7 +16,6 @@ import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-cl
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { bindToSites } from './site-option.ts'
 import { type CliTarget, formatTargetName, getTargetByName } from './target-servers.ts'
-import { resolveRejectedTimes } from './time-arguments.ts'
 import { TruncatedResponseError } from './unix-http-client.ts'
 
 /**
@@ -210,10 +209,6 @@ async function sendCommand(
       return printResponse(response, io, command, formatTargetName(target))
     }
     const apiError = await readErrorResponse(response)
-    if (apiError.code === 'no-time') {
-      const resolved = resolveRejectedTimes(args, (apiError.facts as { word?: unknown }).word, Date.now())
-      if (resolved) return sendCommand(command, resolved, context)
-    }
     if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
       const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
       const sentence = ensurePeriod(selectSentence(command, apiError))
@@ -252,8 +247,7 @@ const HTTP_FORBIDDEN = 403
 
 /**
  * Posts to the first socket that this user can open. A user without access to the admin socket falls back to
- * the public one, where cts-auth rejects and logs the request. The first build of 0.1.0 has only the public
- * socket.
+ * the public one, where cts-auth rejects and logs the request.
  */
 async function postToFirstAccessible(
   [socket = '', ...fallbacks]: readonly string[],

@@ -3,7 +3,6 @@ import { compileHostMatcher, type LabelLookup } from '../../base/text/net/node-s
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { type CheckSuppression, compileFailureMatcher } from '../../settings/suppressions/schema.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
-import { toLegacyReason } from './legacy-reasons.ts'
 
 export const isSuppressionActive = ({ created, until }: CheckSuppression, at: number) =>
   created <= at && at < (until ?? Number.MAX_VALUE)
@@ -61,17 +60,11 @@ const coversTest = (tests: string | undefined, test: number) =>
 
 type FailureMatcher = (failure: CheckFinding, test: number) => boolean
 
-function compileMatcher(
-  { check, tests, hostname, about }: CheckSuppression,
-  nodes: LabelLookup,
-): FailureMatcher {
+function compileMatcher({ tests, hostname, about }: CheckSuppression, nodes: LabelLookup): FailureMatcher {
   const matchesHost = hostname === undefined ? () => true : compileHostMatcher(hostname, nodes)
   const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
-  // The reasons of custom checks are the operator's own words, which no release has reworded.
-  const hasLegacyWording = check !== 'own'
   return (failure, test) =>
     coversTest(tests, test) &&
     matchesHost(failure.hostname) &&
-    (matchesSubject({ ...failure.about, reason: failure.reason }) ||
-      (hasLegacyWording && matchesSubject({ ...failure.about, reason: toLegacyReason(failure.reason) })))
+    matchesSubject({ ...failure.about, reason: failure.reason })
 }

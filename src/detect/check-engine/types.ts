@@ -42,7 +42,7 @@ export interface TestFinding {
   readonly cutShortBy?: 'limit' | 'deadline'
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
-  /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */
+  /** A short phrase without a final period. Suppressions can match it, so a change needs an upgrade step. */
   readonly reason: string
   /** When the underlying data last changed, in ms since the epoch. */
   readonly since?: number

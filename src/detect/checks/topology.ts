@@ -138,7 +138,7 @@ function checkCable(snapshot: NetworkState, hostname: string, end: ExpectedCable
   }
 }
 
-/** Returns undefined if the agent's release reports the description only in place of a port name. */
+/** Old stored rows have the description only in place of a port name, and otherwise yield undefined. */
 function getPortDescription({ peerPortDescription, peerPortId, peerInterface }: Row): string | undefined {
   if (typeof peerPortDescription === 'string') return peerPortDescription.trim()
   return peerPortId && peerPortId !== peerInterface ? String(peerInterface) : undefined

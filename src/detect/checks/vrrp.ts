@@ -91,7 +91,7 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
     for (const router of snapshot.rows(table, hostname) ?? snapshot.getLastKnownRows(table, hostname))
       for (const key of listAddressKeys(snapshot, router))
         (routersByAddress.get(key) ?? routersByAddress.set(key, []).get(key)!).push(router)
-  // The master's agent may be of a release that does not report VRRP.
+  // The master may be a node that does not report VRRP.
   const others =
     routersByAddress.size > 0 ? snapshot.hostnames.filter((name) => !snapshot.rows(table, name)?.length) : []
   const otherAddresses = new Set(

@@ -119,7 +119,7 @@ const listRuleHosts = ({ sources, destinations }: RulePlan) => [
   ...destinations.flatMap(({ owner }) => owner?.hostname ?? []),
 ]
 
-/** A rule for pings has been unknown across a gap since 0.3.0. */
+/** Across a gap, a rule for pings is unknown instead. */
 const isPartlySeen = ({ protocol }: IntentRule, { isAcrossGap, isBypassOnly }: RuleProblem): boolean =>
   isBypassOnly ?? (protocol !== undefined && isAcrossGap === true)
 

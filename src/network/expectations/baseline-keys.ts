@@ -210,7 +210,7 @@ export function getSourceHost(qualified: BaselineSource): string {
   return typeof source === 'string' ? source : source.kind === 'endpoint' ? source.ip : source.hostname
 }
 
-/** Begins the sources that 0.3.0 does not have. No hostname does, so that release just drops them. */
+/** Begins the stored text of a source that is not a node. No hostname does. */
 const KIND_MARK = '~'
 
 export function formatSource(source: BaselineSource): string {

@@ -138,9 +138,9 @@ export class Baseline {
   readonly accepted: ReadonlyMap<string, number>
   /** True if something that works was left out for lack of capacity. */
   readonly isFull: boolean
-  /** False if 0.3.0 has edited it since it was last learned. Some pairs may then never have had a reply. */
+  /** For stored rows: false if release 0.3.0 wrote them. Some pairs may then never have had a reply. */
   readonly includesReplies: boolean
-  /** False if an earlier release has edited it since it was last learned. No hidden prefix is then new. */
+  /** For stored rows: false if a release before 0.5.0 wrote them. No hidden prefix is then new. */
   readonly includesHidden: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean

@@ -59,7 +59,6 @@ export function selectFailure(params: QueryParams, agents: readonly AgentRecord[
   return { nodes, links, problems }
 }
 
-/** Release 0.3.0 ignores `nodes` and `links`, and would answer for a hostname before them alone. */
 function explainMisuse(hostname?: string, ports?: readonly string[], list?: readonly string[]) {
   if (list && (hostname !== undefined || ports))
     return 'name all that fails after nodes and links, as in: netq show impact nodes spine01 links leaf01:swp52'

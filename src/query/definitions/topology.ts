@@ -119,7 +119,7 @@ export interface NodeGroup {
   /** The number of nodes at each level. */
   readonly levels: Readonly<Record<NodeLevel, number>>
   /** The number of nodes with each role in the severe faults. */
-  readonly roles?: Readonly<Record<FaultRole, number>>
+  readonly roles: Readonly<Record<FaultRole, number>>
   /** The group's worst node, and what is wrong with it. The reason is empty if nothing is. */
   readonly worstHostname: string
   readonly reason: string
@@ -173,15 +173,15 @@ interface TopologyCommon {
 
 export interface FullTopology extends TopologyCommon {
   readonly nodes: readonly TopologyNode[]
-  /** Worst first. Absent before 0.5.0. */
-  readonly faults?: readonly TopologyFault[]
+  /** Worst first. */
+  readonly faults: readonly TopologyFault[]
 }
 
 /** Its size does not depend on that of the network. `links` has only the worst, and then the busiest. */
 export interface SummarizedTopology extends TopologyCommon {
   readonly groups: readonly NodeGroup[]
   readonly groupLinks: readonly GroupLink[]
-  /** A few lost paths between two groups. Absent before 0.5.0, like `unexplained` and a group's `roles`. */
-  readonly groupPaths?: readonly Pick<GroupLink, 'from' | 'to'>[]
-  readonly unexplained?: UnexplainedProblems
+  /** A few lost paths between two groups. */
+  readonly groupPaths: readonly Pick<GroupLink, 'from' | 'to'>[]
+  readonly unexplained: UnexplainedProblems
 }

@@ -42,7 +42,7 @@ export class AvailabilityMeter {
     const { report, range } = this
     const own = this.spansByFlow.get(name) ?? []
     const isOwn = (node: string) => nodes.has(node)
-    // Release 0.3.0 named no flows.
+    // For stored rows: the outages that release 0.3.0 recorded name no flows.
     const unnamed = report.outages.filter(
       (outage) =>
         (outage.flows?.some(({ names }) => names.includes(UNNAMED_FLOWS)) ??

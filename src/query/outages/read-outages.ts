@@ -42,7 +42,7 @@ export async function readOutages(
   const { recordedUntil } = recent
   const past = readHistory(sources.history, from, now)
   const stored = parseOutageRows(past.rows)
-  // A master of release 0.2.0 deletes the rows without ending them.
+  // For stored rows: a master of release 0.2.0 deleted them without ending them.
   const getDeletion = (key: string) => past.deletions.get(key) ?? now
   const gaps: RecordingGap[] = [...past.gaps, ...recent.gaps.values()]
   for (const [id, gap] of stored.gaps)

@@ -21,7 +21,6 @@ import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
 import { toWireRequest } from '../../settings/sites/site-query.ts'
-import { addLegacyFields } from '../definitions/legacy-queries.ts'
 import { runQueryRoute } from '../definitions/routes.ts'
 import type { NodeCredentials } from './node-credentials.ts'
 
@@ -111,7 +110,7 @@ export class QueryRelay {
   }
 
   async show(request: QueryRequest): Promise<HttpReply> {
-    const json = addLegacyFields(toWireRequest(request))
+    const json = toWireRequest(request)
     for (const deadline = performance.now() + ENROLLMENT_WAIT_MS; ; await delay(ENROLLMENT_RETRY_MS)) {
       const { headers, isEnrolling, advice } = this.readCredentials()
       const reply = await this.queryServers(json, headers)

@@ -17,7 +17,6 @@ import { readBodyText } from '../../base/platform/net/body.ts'
 import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../base/protocol/local-api.ts'
 import { SITE_QUERY_PREFIX } from '../../settings/sites/site-query.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
-import { fromLegacyRequest } from '../definitions/legacy-queries.ts'
 import { aliveRoute, runQueryRoute } from '../definitions/routes.ts'
 import { classifyQuery } from '../definitions/specs.ts'
 import type { QueryLatencyRecorder } from './latency-recorder.ts'
@@ -83,7 +82,6 @@ async function respond(
     deps.requireQueryAccess?.(request, incoming.socket)
     await selectQueue(queues, request, queryClass).run(getClientId(incoming.socket), {
       // Clients allow only 5 s for the first byte, so `102 Processing` must precede any wait in the queue.
-      // It is sent only once, because older CLIs take a second one for the response.
       onAccepted: () => response.writeProcessing(),
       execute: async () => (incoming.socket.destroyed ? undefined : deps.show(request, queryClass)),
       deliver: async (reply) => {
@@ -121,10 +119,7 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest
 /** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
 function parseQueryRequest(text: string): QueryRequest | undefined {
   try {
-    const { question, table, show, hostname, args, page, site, forSite } = JSON.parse(text) as Record<
-      string,
-      unknown
-    >
+    const { question, hostname, args, page, site, forSite } = JSON.parse(text) as Record<string, unknown>
     // SQL text is exempt from the length limit for arguments.
     const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
     const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
@@ -135,21 +130,18 @@ function parseQueryRequest(text: string): QueryRequest | undefined {
       (hostname === undefined || isValidArgument(hostname)) &&
       typeof sql === 'string' &&
       values.every((value) => value === true || isValidArgument(value))
-    if (!isValid) return undefined
+    if (!isValid || typeof question !== 'string') return undefined
     const request = {
       ...(hostname === undefined ? {} : { hostname }),
       args,
       ...(page === undefined ? {} : { page: pageSchema.parse(page) }),
       ...(forSite === true && { forSite, inOneLine: true }),
     } as Omit<QueryRequest, 'question'>
-    if (typeof question === 'string' && question.startsWith(SITE_QUERY_PREFIX))
+    if (question.startsWith(SITE_QUERY_PREFIX))
       return typeof site === 'string' && forSite === undefined
         ? { question: question.slice(SITE_QUERY_PREFIX.length), ...request, site }
         : undefined
-    if (site !== undefined) return undefined
-    if (typeof question === 'string') return { question, ...request }
-    if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
-    return fromLegacyRequest({ table, show: show as number }, request)
+    return site === undefined ? { question, ...request } : undefined
   } catch {
     return undefined
   }

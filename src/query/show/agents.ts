@@ -75,7 +75,6 @@ export const AGENTS_SCHEMA = {
     agentUptime: uptimeSchema,
     reinitializeTime: uptimeSchema,
     skewSeconds: withFormat(numberSchema, 'seconds'),
-    skew: { ...numberSchema, description: 'alias of skewSeconds' },
     spooledBatches: {
       ...numberSchema,
       description: "includes acknowledged batches until they are on the servers' disks",
@@ -187,8 +186,6 @@ export function toAgentJson(
     agentUptime: toSeconds(agentStart),
     reinitializeTime: toSeconds(initialized),
     skewSeconds: agent.skew / 1000,
-    // Legacy key from the first build of 0.1.0.
-    skew: agent.skew / 1000,
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
     unacknowledgedBatches: agent.info.unacknowledgedBatches ?? null,

@@ -6,11 +6,9 @@ import { createProblem } from '../../base/messages/problem.ts'
 import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
-import { isLabelSelector } from '../../base/text/net/node-selector.ts'
 import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
 import type { SiteFailureKind } from '../../settings/sites/failure.ts'
-import { toLegacyWarningCode } from '../../settings/sites/site-query.ts'
 import { EXIT_STATUS_BY_VERDICT } from '../checks/handler.ts'
 import { queryHandlers } from '../service/registry.ts'
 
@@ -51,7 +49,7 @@ export interface SiteResponse {
   readonly type: string
   readonly body: AsyncIterable<Buffer | string> | Iterable<string>
   readonly warningText: string | undefined
-  /** Undefined if the server is older than 0.3.0. */
+  /** Undefined if the server is too old to serve as a site. */
   readonly noteCodes: string | undefined
   readonly exit: string | number | undefined
 }
@@ -71,11 +69,11 @@ export async function readAnswer(
   const isAnswer = status === 200
   const text = await readBody(response, isAnswer ? MAX_SITE_BYTES : MAX_ERROR_BYTES, budget)
   if (!isAnswer) throw toSiteError(status, text)
-  if (noteCodes === undefined && hasLateArguments(request))
-    throw new SiteError('unsupported', 'it would ignore a part of the query')
   const isJson = request.args.json === true
   if (!type.startsWith(isJson ? 'application/json' : 'text/plain') || !text.endsWith('\n'))
     throw new SiteError('invalid', 'it is not the result of a query')
+  // Such a server would ignore the arguments that it does not know.
+  if (noteCodes === undefined) throw new SiteError('unsupported', 'upgrade it')
   if (!/^[0-2]$/.test(String(response.exit ?? 0))) throw new SiteError('invalid', 'unknown exit status')
   if (!isJson && isTooLongToMerge(text)) throw createSizeError(`${MAX_TEXT_LINES} lines for a site`)
   const exit = Number(response.exit ?? EXIT_STATUS.success)
@@ -122,18 +120,9 @@ function toSiteError(status: number, text: string): SiteError {
   return new SiteError('rejected', detail, createProblem(status, truncatePrintable(code), detail, facts))
 }
 
-/**
- * Release 0.3.0 added these to queries that 0.2.0 has, and a server ignores arguments that it does not know.
- */
-const LATE_ARGUMENTS = ['checks', 'regulator', 'isis', 'rip', 'tunnel', 'vrrp', 'wireguard']
-
-const hasLateArguments = ({ hostname, args }: QueryRequest) =>
-  LATE_ARGUMENTS.some((name) => name in args) ||
-  [hostname, args.hostnames].some((pattern) => typeof pattern === 'string' && isLabelSelector(pattern))
-
-function toTextNotes({ warningText, noteCodes }: SiteResponse): MessageJson[] {
+function toTextNotes({ warningText, noteCodes = '' }: SiteResponse): MessageJson[] {
   const lines = warningText?.split('\n').slice(0, MAX_NOTES) ?? []
-  const codes = noteCodes?.split(',') ?? lines.map(toLegacyWarningCode)
+  const codes = noteCodes.split(',')
   return lines.map((line, i) => ({
     code: codes[i] ?? '',
     facts: {},

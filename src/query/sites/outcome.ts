@@ -89,6 +89,5 @@ function lacksSubject(result: SiteAnswer | SiteError, hasVerdict: boolean, isCom
     // A VRF may be on a host that could not be read, and a comparison also warns about the earlier time.
     return isEmptyCheck(result, isComparison)
   }
-  // Release 0.2.0 sends no such codes with text.
-  return exit === EXIT_STATUS.negative && notes.some((note) => note.code === '' || isNotFound(note))
+  return exit === EXIT_STATUS.negative && notes.some(isNotFound)
 }

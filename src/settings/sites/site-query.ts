@@ -33,15 +33,8 @@ export const isSiteQuery = (question: string): boolean =>
   BUILTIN_SITE_QUERIES.some((name) => name === question) ||
   tables.some(({ shows }) => shows.some(({ name }) => name === question))
 
-/**
- * A request for sites travels under another query name. A netqd that does not know sites then refuses it,
- * instead of passing off its own rows as those of all sites.
- */
+/** A request for sites travels under its query's name with this prefix. */
 export const SITE_QUERY_PREFIX = 'sites:'
 
 export const toWireRequest = (request: QueryRequest): QueryRequest =>
   request.site === undefined ? request : { ...request, question: SITE_QUERY_PREFIX + request.question }
-
-/** Release 0.2.0 sends no codes with text. Only its warnings about the server's stale data need one. */
-export const toLegacyWarningCode = (line: string): string =>
-  /^(STALE: (this|history) |NO WRITES:)/.test(line) ? 'stale' : ''

@@ -5,10 +5,7 @@ import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { INTENT_PROTOCOLS, type IntentRule } from '../intent/schema.ts'
 
-/**
- * The `check` of a validation that runs a trace. A master of an older release stores such a record, does not
- * know the check, and so reports an unknown result, which raises no event.
- */
+/** The `check` of a validation that runs a trace. */
 export const TRACE_CHECK = 'trace'
 
 /** The arguments of `netq trace` that select the paths, without those for the time and the output. */

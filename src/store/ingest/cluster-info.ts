@@ -21,24 +21,22 @@ export interface ClusterInfo {
   /** The cluster's servers, in order. Empty while HA is off. */
   readonly servers: readonly string[]
   readonly clusterId: string
-  /** Absent before protocol 4. */
-  readonly flush?: FlushProgress
-  /**
-   * Certificate fingerprints by server address. Only present over TLS with a pinned server; older releases do
-   * not send them.
-   */
+  readonly flush: FlushProgress
+  /** Certificate fingerprints by server address. Only present over TLS with a pinned server. */
   readonly certificates?: ReadonlyMap<string, string>
   /** The cluster IDs that this store had before HA was disabled and re-enabled. Absent in batch replies. */
   readonly previousClusterIds?: readonly string[]
 }
 
+const UNEXPECTED_REPLY = 'unexpected reply: not a netq telemetry server'
+
 export const validateLuaFunctionReply = (reply: unknown): LuaFunctionReply =>
-  validateWithSchema(luaFunctionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
+  validateWithSchema(luaFunctionReplySchema, reply, UNEXPECTED_REPLY)
 
 export function parseClusterInfo(reply: LuaFunctionReply): ClusterInfo {
   const [, lastAppliedSeq, servers, clusterId] = reply
   const markers = /^(\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(reply[8] ?? '')
-  if (!markers) return { lastAppliedSeq, servers, clusterId }
+  if (!markers) throw new Error(`${UNEXPECTED_REPLY} (it does not say what is on disk)`)
   const flush = { marker: Number(markers[1]), onMajority: Number(markers[2]), onAll: Number(markers[3]) }
   return { lastAppliedSeq, servers, clusterId, flush }
 }
@@ -50,7 +48,7 @@ export function parseClusterInfoWithPins(reply: LuaFunctionReply, secure: boolea
   return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
 }
 
-/** Fetches cluster info from a master or a replica, without a hello. Protocol 1 does not support this. */
+/** Fetches cluster info from a master or a replica, without a hello. */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(validateLuaFunctionReply(raw), secure)

@@ -5,6 +5,7 @@ import { parseQuotaReason, quotaReasons } from '../../base/messages/quota-reason
 import { explainWriteRejection, isMissingFunction } from '../../base/messages/write-errors.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../base/protocol/batch.ts'
 import type { LuaFunctionReply } from '../../base/protocol/redis-replies.ts'
+import { isSupportedProtocol, MIN_RELEASE } from '../../base/protocol/version.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import type { DeviceAssignment } from '../../poller/definitions/poll-status.ts'
@@ -144,6 +145,7 @@ export class IngestSession {
   private async open(hello: string[]): Promise<ClusterInfo> {
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
+    requireSupportedMaster(parsed)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
     this.highAvailability = cluster.servers.length > 1
     if (this.highAvailability) await this.waitForReplica()
@@ -293,6 +295,14 @@ function encodeAgentInfo(info: AgentReportedInfo & { readonly source: string | u
 function parseFunctionReply(reply: unknown): LuaFunctionReply {
   if (reply instanceof Error) throw toFunctionError(reply)
   return validateLuaFunctionReply(reply)
+}
+
+/** An older master would ignore parts of the hello, such as the secret that is to replace the current one. */
+function requireSupportedMaster([, , , , , , , protocol]: LuaFunctionReply): void {
+  if (isSupportedProtocol(Number(protocol))) return
+  throw new RequestRefusedError(
+    `the servers are too old for this agent. Upgrade them to netq ${MIN_RELEASE} or later. Changes stay in the spool until then`,
+  )
 }
 
 /** Converts an error reply of a Lua function to the matching error class. */

@@ -38,7 +38,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
-/** Regulators have the type PSU, by which filters written for release 0.1.0 select their alarms. */
+/** Regulators have the type PSU, so that one filter selects all alarms about power. */
 const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = {
   temp: 'Temp',
   fan: 'Fan',
@@ -62,7 +62,7 @@ function toSensorEvent(change: TableChange): EventDraft | undefined {
   const type =
     kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
   if (type === undefined || name === undefined || previous === undefined) return undefined
-  // Agents of release 0.1.0 list regulators as supplies, and the upgrade replaces those rows.
+  // For stored rows: agents of 0.1.0 listed regulators as supplies, and their upgrade replaces those rows.
   if (!change.after && kind === 'psu' && classifySensorDevice(name) === 'regulator') return undefined
   const description = formatFieldForEvent(row, 'description')
   const sensor = `${kind} ${name}${description ? ` (${description})` : ''}`

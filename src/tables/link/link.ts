@@ -120,7 +120,7 @@ const CONFIGURED_TYPES = new Set([
   ...['ip6gretap', 'ipip', 'ip6tnl', 'sit', 'vti', 'vti6', 'xfrm'],
 ])
 const PHYSICAL_PORT_NAME = /^(swp|eth|em|lan|wan)\d|^en[opsxv][\da-fs]|^Ethernet\d/
-/** Matches guest interfaces without a link kind: Xen, VirtualBox, VMware, or any from an older agent. */
+/** Matches guest interfaces without a link kind: Xen, VirtualBox, VMware, or any in old stored rows. */
 const GUEST_INTERFACE_NAME =
   /^(azv|cali|eni[\da-f]{8}|fwln|fwpr|genev_sys|gke|lxc|macvtap|qg-|qr-|qv[bo]|tap|vboxnet|veth|vif\d|vmnet|vnet)/
 

@@ -7,7 +7,7 @@ const keys = ['interface', 'peerHostname', 'peerInterface']
 /**
  * LLDP neighbors, as reported by lldpd. `peerInterface` is the port ID if that is a name, and otherwise the
  * port description. `peerPortId` and `peerChassisId` are the IDs as advertised, often MAC addresses.
- * `peerPortDescription` is empty if the neighbor advertises none, and missing from older agents.
+ * `peerPortDescription` is empty if the neighbor advertises none, and missing from old stored rows.
  */
 export const lldpTable: Table = {
   name: 'lldp',

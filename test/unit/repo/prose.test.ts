@@ -21,7 +21,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: "the names of containerlab's kinds, and of images and processes",
     literals: ['*'],
   },
-  'src/detect/check-engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/changes/causes/chain.ts': { why: "FRR's configuration", literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },

@@ -36,8 +36,8 @@ export interface TableColumn {
   readonly isSecondary: boolean
 }
 
-/** The complete rows of a change, which its other fields summarize, and the old name of `skewSeconds`. */
-const REDUNDANT_FIELDS = ['before', 'after', 'skew']
+/** The complete rows of a change, which its other fields summarize. */
+const REDUNDANT_FIELDS = ['before', 'after']
 /** These say why a row is marked as stale or faulty, so they follow the CLI's columns directly. */
 const PROBLEM_FIELDS = ['current', 'down', 'single', 'duplicates']
 

@@ -37,7 +37,7 @@ export function AlertsCard({ poll, summary, isPast }: AlertsCardProps) {
       {open.length > MAX_LISTED_ALERTS && (
         <PageLink to="/alerts">{open.length - MAX_LISTED_ALERTS} more open</PageLink>
       )}
-      {summary.data?.unexplained && (
+      {summary.data && (
         <div class={summary.isStale ? 'topology-stale' : undefined}>
           <UnexplainedLists problems={summary.data.unexplained} />
         </div>

@@ -36,8 +36,8 @@ export function TopologySummary({ summary }: { readonly summary: TopologySummary
       <div class="topology-summary-footer">
         <Legend counts={data.counts.links} />
         <FaultLegend
-          hasRole={(role) => data.groups.some(({ roles }) => roles?.[role])}
-          hasLostPaths={Boolean(data.groupPaths?.length)}
+          hasRole={(role) => data.groups.some(({ roles }) => roles[role] > 0)}
+          hasLostPaths={data.groupPaths.length > 0}
         />
         {caveats.length > 0 && <span class="topology-caveat">{caveats.join(' ')}</span>}
       </div>
@@ -45,7 +45,7 @@ export function TopologySummary({ summary }: { readonly summary: TopologySummary
   )
 }
 
-function SummaryMap({ groups, groupLinks, groupPaths = [] }: SummarizedTopology) {
+function SummaryMap({ groups, groupLinks, groupPaths }: SummarizedTopology) {
   const frame = useRef<HTMLDivElement>(null)
   const layout = layOutSummary(groups, useElementWidth(frame))
   // The worst lines come last, and so lie on top. Links within a group have only their icon.
@@ -121,7 +121,7 @@ function GroupBox({ group, area: { x, y, width, height }, isRest }: GroupBoxProp
   const name = hostname ?? `${count} ${isRest ? 'other ' : ''}${TIER_NAMES[tier ?? -1] ?? 'nodes'}`
   // Several nodes are marked as victims only if none has a problem of its own, and never as one culprit.
   const isAffected = roles !== undefined && roles.victim > 0 && roles.victim >= troubledCount + roles.culprit
-  const role = hostname !== null && roles?.culprit ? 'culprit' : isAffected ? 'victim' : undefined
+  const role = hostname !== null && roles.culprit ? 'culprit' : isAffected ? 'victim' : undefined
   const detail = isAffected
     ? `${roles.victim} ${ROLE_LABELS.victim}`
     : troubledCount > 0

@@ -148,21 +148,6 @@ export function findRangeReference(ends: readonly string[], now: number): number
 }
 
 /**
- * Rewrites a time in a spelling that servers of every release accept. A relative time stays relative, so that
- * the server's clock applies.
- */
-export function toPortableTime(text: string, now: number): string {
-  if (/^(now|(\d+[smhdw])+|\d{10}|\d{13}|[\d-]{10}T[\d:.]{5,}Z)$/.test(text)) return text
-  const ageMs = parseAge(text)
-  if (ageMs !== undefined) {
-    const seconds = Math.round(ageMs / 1000)
-    return `${Math.floor(seconds / 86_400)}d${seconds % 86_400}s`
-  }
-  const ms = parseTime(text, now)
-  return ms === undefined ? text : new Date(ms).toISOString()
-}
-
-/**
  * Accepts seconds (`date +%s`, JSON output), milliseconds (Grafana), microseconds (the journal) or
  * nanoseconds, from 2001 on. A shorter number needs `@`, because it is probably a duration without a unit.
  */

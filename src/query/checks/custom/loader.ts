@@ -105,7 +105,7 @@ async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): 
   if ('query' in parsed.data) return { name, ...parsed.data }
   const { table, hosts, where, must, at_least: atLeast, message } = parsed.data
   const check = { name, table, hosts, where, must, atLeast, message }
-  // Earlier releases loaded such a check, and an error would hold back all the others.
+  // Only a warning, because an error about one check would hold back all the others.
   warnings.push(...findImpossibleParts(check, file))
   return check
 }

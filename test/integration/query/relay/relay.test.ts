@@ -172,7 +172,7 @@ describe('the relay', () => {
     })
     await listen(legacyServer, servers[0])
     await readReply(await relayTo(...servers).show(query))
-    expect(bodies.map((body) => JSON.parse(body))).toEqual([{ ...query, table: 'link', show: 0 }])
+    expect(bodies.map((body) => JSON.parse(body))).toEqual([query])
   })
 
   it('fails over to the next server, reports that, and keeps using it', async () => {

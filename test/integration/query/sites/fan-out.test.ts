@@ -217,13 +217,12 @@ test('a host that is not found is unknown while a site is missing', async () => 
   })
 })
 
-test('release 0.2.0 answers, unless it would ignore a part of the query', async () => {
+test('a fake of a site with release 0.2.0, which sends no codes, is refused as too old', async () => {
   const old = await startFakeServer((response) =>
     response.setHeader('content-type', 'text/plain').end('rows\n'),
   )
   const fanOut = createFanOut([old])
-  expect((await fanOut.show(MACS)).body).toBe('far: rows\n')
-  expect((await fanOut.show({ ...MACS, hostname: 'role=leaf' })).warningText).toContain('older release')
+  expect((await fanOut.show(MACS)).warningText).toContain('older release')
 })
 
 const toNote = (code: string) => ({ code, facts: {}, sentence: code })
@@ -255,11 +254,14 @@ test.each([
   expect(result.body).toContain(`Overall verdict: ${verdict}`)
 })
 
-test('a stale server of release 0.2.0 is passed over, and its "not found" is unknown', async () => {
+test('a stale server is passed over, and its "not found" is unknown', async () => {
   const warnings = 'STALE: this data is 5m old.\nUNKNOWN: no agent named leaf.'
-  const headers = { [WARNING_HEADER]: encodeURIComponent(warnings), [EXIT_STATUS_HEADER]: '1' }
-  const stale = await startFakeServer((response) =>
-    response.writeHead(200, { 'content-type': 'text/plain', ...headers }).end('none\n'),
+  const stale = await startFakeServer(
+    reply('none\n', {
+      [WARNING_HEADER]: encodeURIComponent(warnings),
+      [NOTE_CODES_HEADER]: 'stale,unknown-host',
+      [EXIT_STATUS_HEADER]: '1',
+    }),
   )
   const current = await startFakeServer(reply('new\n'))
   expect((await createFanOut([stale, current]).show(MACS)).body).toBe('far: new\n')

@@ -52,12 +52,6 @@ it("does not compare one master's markers with another's", () => {
   expect(trim(ELEVEN_MINUTES_MS)).toBe(3)
 })
 
-it('keeps batches for ten minutes if the master reports no markers', () => {
-  const { acks, trim } = createTracker()
-  acks.resetTo({ lastAppliedSeq: 3 })
-  expect([trim(), trim(ELEVEN_MINUTES_MS)]).toEqual([0, 3])
-})
-
 it('keeps trimming after more markers than it has checkpoints', () => {
   const { acks, trim } = createTracker()
   for (let n = 1; n <= 5000; n++) acks.record(reply(n, n, 0, 0))

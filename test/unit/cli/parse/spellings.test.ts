@@ -3,8 +3,9 @@ import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { createNodeMatcher } from '../../../../src/base/text/net/node-selector.ts'
 import { compileTextSearch } from '../../../../src/base/text/net/typed-address.ts'
 import { compileFilterCondition } from '../../../../src/base/text/parse/filter-condition.ts'
+import { parseTime } from '../../../../src/base/text/parse/time.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { formatZoneWarning, resolveRejectedTimes } from '../../../../src/cli/core/time-arguments.ts'
+import { formatZoneWarning } from '../../../../src/cli/core/time-arguments.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
 import { compileFailureMatcher } from '../../../../src/settings/suppressions/schema.ts'
@@ -26,13 +27,7 @@ function send(line: string) {
   return found.command.request(found.args).body
 }
 
-// The right-hand sides are spellings that build 4e69027 accepts.
 it.each([
-  ['show bgp around 2026-12-26T06:00:00+0100', 'show bgp around 2026-12-26T05:00:00.000Z'],
-  ['show bgp around 2026-12-26 05:12 swp1', 'show bgp swp1 around 2026-12-26T05:12:00.000Z'],
-  ['show bgp around Sat Dec 26 05:12:00 UTC 2026 json', 'show bgp around 2026-12-26T05:12:00.000Z json'],
-  ['show bgp around 5 minutes ago', 'show bgp around 0d300s'],
-  ['diff 2026-12-26T05:00 06:00', 'diff 2026-12-26T05:00:00.000Z 06:00'],
   ['add suppression a check bgp for 2 hours', 'add suppression a check bgp for 2h'],
   ...[
     '4438.3900.0A5D',
@@ -60,17 +55,14 @@ it.each([
 })
 
 it.each([
-  [{ between: true }, '14:00', '15:00', ['2026-12-26T14:00:00.000Z', '2026-12-26T15:00:00.000Z']],
-  [{ around: true }, '1d', '14:00', ['1d', '2026-12-25T14:00:00.000Z']],
-  [{ between: true }, 'yesterday', 'today', ['1d0s', 'today']],
-  [{ between: true }, 'no-such-snapshot', 'now', undefined],
-] as const)('resolves %j %s %s once an earlier server rejects the first', (flags, start, end, times) => {
-  const resolved = resolveRejectedTimes(
-    { ...flags, 'text-time': start, 'text-endtime': end },
-    start,
-    Date.now(),
-  )
-  expect(resolved && [resolved['text-time'], resolved['text-endtime']]).toEqual(times)
+  ['show bgp around 2026-12-26T06:00:00+0100', '2026-12-26T05:00Z'],
+  ['show bgp around 2026-12-26 05:12 swp1', '2026-12-26T05:12Z'],
+  ['show bgp around Sat Dec 26 05:12:00 UTC 2026 json', '2026-12-26T05:12Z'],
+  ['show bgp around 5 minutes ago', '2026-12-26T14:25Z'],
+  ['diff 2026-12-26T05:00 06:00', '2026-12-26T05:00Z'],
+])('the server reads the time of %s as %s', (typed, time) => {
+  const { args } = send(typed) as QueryRequest
+  expect(parseTime(String(args['text-time']), Date.now())).toBe(Date.parse(time))
 })
 
 it('keeps two times apart, and leaves a possible snapshot name to the server', () => {

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest'
-import { SuppressionFilter } from '../../../../src/detect/check-engine/suppression.ts'
 import type { CheckSuppression } from '../../../../src/settings/suppressions/schema.ts'
 import {
   agent,
@@ -107,27 +106,15 @@ it('does not report a suppression as ended if its test was skipped', async () =>
 
 it.each([
   ['administratively down', 0],
-  ['shut down by configuration', 0],
-  ['reason=shut down*', 0],
-  ['/.*by configuration/', 0],
-  ['peerName=shut down*', 1],
-  ['it has no link', 1],
-])('matches the current and the legacy wording of a reason: %s', async (about, failures) => {
+  ['reason=administratively*', 0],
+  ['/.*ly down/', 0],
+  ['peerName=administratively*', 1],
+  ['no carrier', 1],
+])('matches the reason of a failure: %s', async (about, failures) => {
   const shutDown = new FakeReader([agent('leaf01')], {
     bgp: [stored('leaf01', session('swp51', 'shut down'))],
   })
   const request = { question: 'check-bgp', args: { json: true } } as const
   const { body } = await show(request, shutDown, NOW, undefined, [rule({ about })])
   expect(JSON.parse(body).failedNodes).toHaveLength(failures)
-})
-
-it.each([
-  ['interfaces', 'maintenance'],
-  ['own', undefined],
-])('applies legacy wording only to built-in checks: %s', (name, suppressedBy) => {
-  const filter = new SuppressionFilter([rule({ check: name, about: 'it has no link' })], name, NOW, {
-    getLabels: () => undefined,
-  })
-  const failure = { hostname: 'leaf01', test: 'Carrier', about: {}, reason: 'no carrier' }
-  expect(filter.findSuppression({ ...failure, verdict: 'failed' }, 0)).toBe(suppressedBy)
 })

@@ -158,7 +158,7 @@ it('does not pass the members of a team whose state is unknown', async () => {
   const network = createLink().change('a', 'p1', { master: 'team0' })
   network.link('a', 'team0', { type: 'team', mode: null, members: ['p1'], active: null })
   expect((await listFindings(network, 'interfaces')).join()).toContain(
-    'teamd does not report the state of team0, or the agent is older than 0.2.0',
+    'teamd does not report the state of team0',
   )
   network.change('a', 'team0', { mode: 'loadbalance', active: ['p1'] })
   expect((await listFindings(network, 'interfaces')).join()).not.toContain('teamd')

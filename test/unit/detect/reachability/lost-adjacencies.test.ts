@@ -167,16 +167,6 @@ it.for([
   },
 )
 
-it('an agent from before 0.3.0 is named, and neither passes nor fails', async () => {
-  const { body } = await show(
-    { question: 'check-isis', args: { json: true } },
-    new FakeNetwork().node('r1').reader(),
-    NOW,
-  )
-  expect(JSON.parse(body)).toMatchObject({ verdict: 'unknown', applicable: false })
-  expect(body).toContain('the agent on r1 is too old')
-})
-
 it.for([
   [isisTable, ROW_BUILDERS.isis([2]), ROW_BUILDERS.isis([]), 'ERROR IS-IS: r1 swp1: adjacency lost: r2 (L2)'],
   [isisTable, ROW_BUILDERS.isis([]), ROW_BUILDERS.isis([2]), 'INFO IS-IS: r1 swp1: adjacency is up: r2 (L2)'],

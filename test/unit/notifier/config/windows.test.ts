@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { formatZoneWarning, toPortableTimes } from '../../../../src/cli/core/time-arguments.ts'
+import { formatZoneWarning } from '../../../../src/cli/core/time-arguments.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { appendSilence } from '../../../../src/notifier/config/silence-edits.ts'
 import { resolveWindow } from '../../../../src/notifier/config/silence-requests.ts'
@@ -20,8 +20,7 @@ test.each([
   ['15:00 +01:00', '1h', '03-17T14:00 03-17T19:00'],
 ])('a zone that is written once applies to both ends: %s and %s', (start, end, expected) => {
   const typed = { 'text-time': start, 'text-endtime': end }
-  for (const args of [typed, toPortableTimes(typed, NOW)])
-    expect(format(...Object.values(parseTimeRange({ args }, NOW)))).toBe(expected)
+  expect(format(...Object.values(parseTimeRange({ args: typed }, NOW)))).toBe(expected)
   expect(formatZoneWarning(typed, NOW)).toBeUndefined()
 })
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { MIN_PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { BatchRejectedError, IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -14,11 +15,14 @@ async function openFakeSession(...replies: readonly string[]): Promise<IngestSes
   return new IngestSession(address, await connect({ host: address, port: REDIS_PORT }), 'leaf01', 'aa')
 }
 
-const good = encodeReply(['OK', '7', '', ''])
+const toHelloReply = (protocol: number, markers = '1 0 0') =>
+  encodeReply(['OK', '7', '', '', 'push', '', '', String(protocol), markers])
+const good = toHelloReply(MIN_PROTOCOL_VERSION)
 
 test.each([
   ['only a number', encodeReply(1)],
   ['no elements', encodeReply([])],
+  ['no flush markers', toHelloReply(MIN_PROTOCOL_VERSION, '')],
   ['only a status', encodeReply(['OK'])],
   ['a non-numeric sequence number', encodeReply(['OK', 'many', '', ''])],
   ['an oversized sequence number', encodeReply(['OK', '9'.repeat(16), '', ''])],
@@ -30,11 +34,19 @@ test.each([
   await expect(hello).rejects.toThrow(/^unexpected reply: not a netq telemetry server \(/)
 })
 
+test.each([
+  ['0.1.0', encodeReply(['OK', '7', '', ''])],
+  ['0.4.0', toHelloReply(18)],
+])('does not report to a fake of a master of %s, and says why', async (_, reply) => {
+  const hello = (await openFakeSession(reply)).hello(Date.now())
+  await expect(hello).rejects.toThrow(/servers are too old for this agent\. Upgrade them to netq 0\.5\.0/)
+})
+
 test('accepts a rejection only for a batch that was sent', async () => {
   const batches = [{ prev: 7, seq: 8, time: 1, payload: 'D\tlink\tswp1' }]
   const pushRejecting = async (number: string) => {
     const session = await openFakeSession(
-      encodeReply(['OK', '7', '', '', 'push']),
+      good,
       encodeReply(['REFUSED', '7', '', '', 'push', number, 'it is odd']),
     )
     expect(await session.hello(Date.now())).toMatchObject({ lastAppliedSeq: 7, servers: [], clusterId: '' })
