@@ -86,7 +86,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     })
     startLoop(deps, 'console session check', (signal) => consoleSessions.monitor.poll(signal))
     startLoop(deps, 'single sign-on setting', () => consoleSessions.ssoSetting.poll(), {
-      triggers: [store.watch((keys) => [keys.namedSetting(ssoSetting)])],
+      triggers: [store.watch((keys) => [keys.control(ssoSetting.key)])],
     })
     startBackupLoops(deps, control, backups)
     startLoop(deps, 'custom check sync', () => customChecks.poll(), {

@@ -231,7 +231,7 @@ export class Notifier {
         minPauseMs: DUTY_BATCH_MS,
       }),
       new BackgroundLoop('scheduled checks', log, () => checks.runDueChecks(), {
-        triggers: [roster.changed, watcher.watch((keys) => [keys.namedSetting(validationSetting)])],
+        triggers: [roster.changed, watcher.watch((keys) => [keys.control(validationSetting.key)])],
         minPauseMs: STEP_MS,
       }),
       new BackgroundLoop('alerts', log, stepAlerts, {

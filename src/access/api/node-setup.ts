@@ -12,6 +12,7 @@ import { findReachableAddress, saveReachableAddress } from '../../cluster/peers/
 import type { EnrollmentToken } from '../../settings/enrollment/schema.ts'
 import { createEnrollmentToken } from '../../settings/enrollment/section.ts'
 import type { SettingsDeps } from '../../settings/framework/server/named-settings.ts'
+import { readControlField } from '../../store/migrations/read.ts'
 import { readEnrollmentSettings } from '../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../store/settings/tokens.ts'
 import { INSTALL_SCRIPT, type TokenCheck } from '../definitions/node-setup.ts'
@@ -51,8 +52,8 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
     return replyWithCommandResults(reply, body, commandResults.create('install-line-made', facts), line)
   })
   serveRoute(server, checkEnrollmentTokenRoute, async ({ input }): Promise<TokenCheck> => {
-    const { redis, keys } = await openLocalStore(deps)
-    const text = await redis.hget(keys.enrolmentTokens, hashEnrollmentToken(input.token))
+    const store = await openLocalStore(deps)
+    const text = await readControlField(store, 'enrollment-tokens', hashEnrollmentToken(input.token))
     const { until = Infinity } = JSON.parse(text ?? '{}') as Partial<EnrollmentToken>
     const { desired, fingerprint, redis: local } = await deps.controller.report()
     const pins = local?.certificates?.split(' ') ?? []

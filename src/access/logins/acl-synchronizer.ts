@@ -50,7 +50,9 @@ export class AclSynchronizer {
     const { store, mode, revision, isOpen } = observed
     const { redis } = store
     const inputs = mode === 'open' ? mode : [revision, ...listPasswordHashes(secrets, 'poller')].join()
-    if (mode === 'open' && !isOpen) await this.setDefaultUser(redis, secrets, mode)
+    // A running Redis may have the rights that the previous release gave it.
+    if (mode === 'open' && (!isOpen || !this.applied.has(redis)))
+      await this.setDefaultUser(redis, secrets, mode)
     if (this.applied.get(redis) !== inputs) {
       const users = mode === 'open' ? new Map<string, string[]>() : await listWantedUsers(store, secrets)
       if (await this.updateUsers(redis, users)) this.applied.set(redis, inputs)

@@ -228,7 +228,7 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   },
 }
 
-const timeHelp: PlaceholderHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
+const timeHelp: PlaceholderHelp = { description: timeOrSnapshotType.expected, completeFrom: 'snapshots' }
 const interfaceHelp: PlaceholderHelp = { description: "interface name or pattern: swp1, 'swp*', 'swp[1-4]'" }
 
 /** Help for value names shared by several commands. A command's own `values` take precedence. */

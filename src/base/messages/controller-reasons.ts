@@ -295,6 +295,21 @@ export const controllerReasons = defineCatalog({
   'putting-aside': fixedMessage('archiving the current data before restoring a backup'),
   swapping: defineMessage({ name: safeTextSchema }, (f) => `replacing the current data with ${f.name}`),
   'dropping-staged': fixedMessage('discarding an interrupted restore; the current data is unchanged'),
+
+  // Migration of the store.
+  'waiting-for-upgrade': defineMessage(
+    { servers: nameListSchema },
+    (f) => `waiting for ${joinWithAnd(f.servers)} to run this release, before migrating the store`,
+  ),
+  migrating: fixedMessage('backing up the store, and then migrating it to the format of this release'),
+  'migration-failed': defineMessage(
+    { problem: safeTextSchema },
+    (f) =>
+      `the store could not be migrated and is unchanged; retrying every 30 s (${stripPeriod(f.problem)})`,
+  ),
+  'release-too-old': serverMessage(
+    (f) => `${f.server} runs an earlier release, which cannot read this store: upgrade it`,
+  ),
 })
 
 export type ControllerReason = CatalogValue<typeof controllerReasons>

@@ -338,7 +338,12 @@ const conflicts = {
   'upgrade-required': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `This setting is not supported by the release on ${f.servers.join(', ')}. Nothing was changed. Upgrade all servers first.`,
+      `Settings cannot be changed, and backups not restored, while ${f.servers.join(', ')} ${f.servers.length > 1 ? 'run' : 'runs'} an earlier release. Nothing was changed. Upgrade all servers first.`,
+  ),
+  'store-not-migrated': defineMessage(
+    { reason: safeTextSchema },
+    (f) =>
+      `The store still has the format of the previous release: ${f.reason}. Nothing was changed. Try again once it is migrated.`,
   ),
   'change-open': defineMessage(
     { name: safeTextSchema },

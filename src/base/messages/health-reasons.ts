@@ -96,6 +96,10 @@ export const healthReasons = defineCatalog({
   'holds-drill': fixedMessage(
     'this server holds a restore drill, and contacts nothing. To end it: netq config ts del drill',
   ),
+  'migration-failed': defineMessage(
+    { server: safeNameSchema, problem: safeTextSchema },
+    (f) => `${f.server} cannot migrate the store, so settings cannot be changed: ${f.problem}`,
+  ),
   'replica-cannot-page': defineMessage(
     { server: safeNameSchema, seconds: numberFactSchema },
     (f) =>

@@ -3,7 +3,7 @@
  * docs/development/storage-formats.md describes each one and how to add a version.
  */
 export const FORMAT_VERSIONS = {
-  store: 1,
+  store: 2,
   history: 2,
   'history-backup': 2,
   statistics: 1,

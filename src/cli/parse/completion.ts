@@ -169,7 +169,7 @@ function planLookup(
   const list = getValueHelp(command, name)?.completeFrom
   if (list === 'hosts') return toNetqdLookup({ prefix: typed })
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
-  if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_COMPLETION_ARGUMENT })
+  if (list === 'snapshots') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_COMPLETION_ARGUMENT })
   if (list === 'chosen') return { daemon: 'cts-auth', path: notifierNamesRoute.path, list: before.at(-1)! }
   if (list === 'integrations' || list === 'filter' || list === 'silence')
     return { daemon: 'cts-auth', path: notifierNamesRoute.path, list }

@@ -2,14 +2,11 @@ import type { Redis } from 'ioredis'
 import type { RestoreAction } from '../../base/messages/restore-steps.ts'
 import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import { listUsedCredentials } from '../../settings/devices/schema.ts'
-import {
-  isChoiceAlwaysMarked,
-  listRestoreItems,
-  type RestoreItem,
-} from '../../settings/framework/restore-rules.ts'
+import { listRestoreItems, type RestoreItem } from '../../settings/framework/restore-rules.ts'
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
-import { readScalarSetting } from '../../store/settings/scalar.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
 import type { RestoreMode } from '../definitions/restore-staging.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'
 
@@ -59,18 +56,15 @@ async function planItem(request: PlanRequest, item: RestoreItem): Promise<Outcom
   return isSaved && request.mode !== 'drill' ? { action: 'adopted', detail: '' } : undefined
 }
 
+const toHandle = ({ redis, prefix }: PrefixedStore): StoreHandle => ({ redis, keys: buildStoreKeys(prefix) })
+
 async function planScalar(request: PlanRequest, setting: ScalarSetting): Promise<Outcome> {
   const { current, backup, mode } = request
-  const read = ({ redis, prefix }: PrefixedStore) =>
-    readScalarSetting({ redis, keys: buildStoreKeys(prefix) }, setting)
-  const [here, saved] = await Promise.all([read(current), read(backup)])
+  const here = await readScalarSetting(toHandle(current), setting)
+  const saved = await readScalarSetting(toHandle(backup), setting)
   if (here === saved) return { action: 'kept', detail: here }
   if (mode !== 'data') return { action: 'replaced', detail: `from ${here} to ${saved}` }
-  const { field, hash } = setting.wire
-  const [stored, mark] = await current.redis.hmget(`${current.prefix}c:${hash}`, field, `${field}-chosen`)
-  const isUnmarkedChoice = stored !== null && stored !== setting.initial
-  const isKept = mark !== null || (!isChoiceAlwaysMarked(setting) && isUnmarkedChoice)
-  return isKept
+  return (await isScalarChosen(toHandle(current), setting))
     ? { action: 'kept', detail: `${here}; the backup has ${saved}`, isPassedOver: true }
     : { action: 'adopted', detail: `from ${here} to ${saved}` }
 }
@@ -82,8 +76,8 @@ async function planSetting(request: PlanRequest, item: RestoreItem): Promise<Out
   const here = toSettingRecords(item, hash)
   const saved = toSettingRecords(item, savedHash)
   const { added, changed, removed } = compareRecords(here, saved)
-  // The only record of a field has the name of the setting.
-  const describe: typeof formatRecordNames = (lists) => (item.field ? '' : formatRecordNames(lists))
+  // The blueprint is one record, whose name says nothing.
+  const describe: typeof formatRecordNames = item.key === 'c:blueprint' ? () => '' : formatRecordNames
   if (here.size + saved.size === 0) return undefined
   if (Object.keys(hash).length === 0) return { action: 'adopted', detail: describe({ '': added }) }
   if (mode !== 'data' && saved.size === 0) return { action: 'deleted', detail: describe({ '': removed }) }
@@ -118,10 +112,11 @@ async function listAdoptedCredentials(request: PlanRequest): Promise<string[]> {
   return devices.flatMap((text) => listUsedCredentials(JSON.parse(text)))
 }
 
-async function readHash({ redis, prefix }: PrefixedStore, { key, field }: RestoreItem): Promise<StoredHash> {
-  if (field === undefined) return redis.hgetall(prefix + key)
-  const text = await redis.hget(prefix + key, field)
-  return text === null ? {} : { [field]: text }
+async function readHash({ redis, prefix }: PrefixedStore, { key }: RestoreItem): Promise<StoredHash> {
+  const hash = await redis.hgetall(prefix + key)
+  // A restore neither adopts nor replaces this limit.
+  if (key === 'c:limits') delete hash['audit-days']
+  return hash
 }
 
 const hasKey = async ({ redis, prefix }: PrefixedStore, key: string) =>

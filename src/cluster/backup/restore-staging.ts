@@ -1,8 +1,7 @@
 import type { Redis } from 'ioredis'
 import { listRestoreItems } from '../../settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
-import { readAlertNotifications } from '../../store/read/alerts.ts'
-import { readScalarSetting } from '../../store/settings/scalar.ts'
+import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
 import type {
   RestoreMode,
   RestoreStagingStep,
@@ -45,12 +44,11 @@ export class LocalRestoreStaging implements RestoreStagingTarget {
       )
   }
 
-  /** @param id missing only in the requests of release 0.3.0 and earlier */
-  async write(commands: readonly StagedRedisWrite[], id: string | undefined): Promise<void> {
+  async write(commands: readonly StagedRedisWrite[], id: string): Promise<void> {
     const pipeline = this.master.pipeline()
     for (const [name, key, ...args] of commands) pipeline.call(name, this.prefix + key, ...args)
     // This step removes the writes again if their restore was dropped while it stalled.
-    if (id !== undefined) pipeline.call('FCALL', 'netq_restore', 0, 'stage', id)
+    pipeline.call('FCALL', 'netq_restore', 0, 'stage', id)
     for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error
   }
 }
@@ -89,11 +87,11 @@ export async function stageBackupForRestore(staging: RestoreStagingRequest): Pro
   }
   const backup = { redis: from, keys: backupKeys }
   const writes: StagedRedisWrite[] = [['HSET', 'c:cluster', 'mode', staging.mode ?? 'data']]
-  for (const { rule, key, field, scalar } of listRestoreItems())
-    if (scalar && rule === 'adopt')
-      writes.push(['HSET', key, field!, await readScalarSetting(backup, scalar)])
-  // A master of release 0.3.0 looks for this setting here.
-  if (await readAlertNotifications(backup)) writes.push(['SET', 'c:alert-notifications', 'on'])
+  for (const { rule, key, scalar } of listRestoreItems()) {
+    if (!scalar || rule !== 'adopt') continue
+    writes.push(['HSET', key, scalar.name, await readScalarSetting(backup, scalar)])
+    if (await isScalarChosen(backup, scalar)) writes.push(['HSET', key, `${scalar.name}-chosen`, '1'])
+  }
   await staging.to.write(writes, staging.id)
   await stager.step('ready')
   return done.size - excludedCount

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
+import { buildStoreKeys, isUnmigrated, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
 
 /** The values by which a backup is compared with the store. */
 export interface StoreSummary {
@@ -36,7 +36,7 @@ export async function readBackupSummary(redis: Redis, path: string): Promise<Sto
   if (prefix === undefined) throw new Error(`${path} is empty: there is nothing to restore`)
   if (other !== undefined) throw new Error(`${path} contains data from more than one cluster`)
   const format = await redis.hget(buildStoreKeys(prefix).cluster, 'format')
-  if (format !== STORE_FORMAT_VERSION) {
+  if (format !== STORE_FORMAT_VERSION && !isUnmigrated(format)) {
     throw new Error(
       `${path} was written by another version of netq (data format ${format ?? 'older than 1'}; this version reads format ${STORE_FORMAT_VERSION})`,
     )

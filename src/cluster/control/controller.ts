@@ -182,6 +182,8 @@ export class ClusterController {
     const lost = this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
     const { syncFailure } = this.timers.retries
+    const migrationProblem =
+      redis?.isUnmigrated && redis.role === 'master' ? executor.migration.problem : undefined
     const filled = redis?.role === 'master' ? housekeeping.memoryUsage : undefined
     return {
       ip: this.deps.self,
@@ -196,6 +198,7 @@ export class ClusterController {
       ...(executor.outdated.size > 0 ? { outdated: [...executor.outdated] } : {}),
       ...(executor.restore.aside ? { aside: executor.restore.aside } : {}),
       ...(this.stepsDown && this.stepsDown.until > clock.monotonicNow() ? { stepsDown: this.stepsDown } : {}),
+      ...(migrationProblem === undefined ? {} : { migrationProblem }),
       greets: this.joiningServers,
       voted: state.vote.epoch,
       clusterKey,
@@ -364,7 +367,11 @@ export class ClusterController {
     this.finalizeProposal(mine, peers)
     this.paths.update(mine, peers)
     const seen = this.timers.buildView(self, mine, peers)
-    const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
+    const view: ControlDecisionInput = {
+      ...seen,
+      ...(executor.isAofCorrupt && { isAofCorrupt: true }),
+      ...(executor.migration.isPaused && { isMigrationPaused: true }),
+    }
     if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
     listener.onObserved(view, startedAt)
     const rows = buildServerStatusRows({ mine, peers, roles: new Map() })

@@ -69,4 +69,6 @@ export interface RedisFiles {
   hardLinkDataToArchive(): string
   /** Writes a verified backup of the running Redis to the archive. */
   writeSafetyCopy(prefix: string): Promise<string>
+  /** Converts the data of the running master to the newest format. */
+  migrateStore(prefix: string): Promise<void>
 }

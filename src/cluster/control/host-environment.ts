@@ -17,6 +17,7 @@ import type { InstallPaths } from '../../base/platform/paths.ts'
 import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
+import { migrateStore } from '../../store/migrations/migrate-store.ts'
 import { formatBackupName } from '../backup/files.ts'
 import { freeBackupSpace } from '../backup/retention.ts'
 import { writeVerifiedCopy } from '../backup/verified-copy.ts'
@@ -133,10 +134,11 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     giveUpData: (source) => dataGuard.giveUp(source),
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
+    migrateStore: (prefix) => local.useOwnConnection((admin) => migrateStore(admin, prefix)),
   }
 }
 
-/** Writes a verified backup to the archive before a restore replaces the data. @returns its path */
+/** Writes a verified backup to the archive before a restore or a migration. @returns its path */
 async function writeSafetyCopy(paths: InstallPaths, store: Redis, prefix: string): Promise<string> {
   const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
   const directory = allocateArchivePath(paths)

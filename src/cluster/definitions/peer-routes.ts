@@ -85,7 +85,7 @@ export const peerRoutes = {
     response: peerResponseSchemas.acceptLoss,
   },
   stage: {
-    path: '/v1/stage',
+    path: '/v1/restore/stage',
     schema: () => peerRequestSchemas.stage,
     response: peerResponseSchemas.done,
     maxBodyBytes: MAX_RESTORE_STAGING_BODY_BYTES,

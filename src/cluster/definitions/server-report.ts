@@ -155,6 +155,8 @@ const redisReport = z.object({
   staged: optionalField(z.object({ id: idSchema, ready: z.boolean(), fenced: z.boolean(), at: z.number() })),
   /** The most recent restore: the proposal ID, the time in epoch milliseconds, and the backup name. */
   restored: optionalField(z.object({ id: idSchema, time: z.number(), name: safeTextSchema })),
+  /** Set while the store has the format of an earlier release. */
+  isUnmigrated: optionalField(z.literal(true)),
   /** Set while the store holds a restore drill. */
   isDrill: optionalField(z.literal(true)),
   /** False if the last disk write failed. A master with a full disk rejects writes. */
@@ -254,6 +256,8 @@ export const reportFieldsSchema = z.object({
   version: safeNameSchema,
   /** See base/protocol/version.ts. */
   protocol: counterSchema,
+  /** Why this master has failed to migrate the store. */
+  migrationProblem: optionalField(safeTextSchema),
   fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
   certificate: optionalField(z.string().max(4000)),

@@ -42,6 +42,9 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   const allReasons = [
     writes.reason,
     ...(observation.mine.redis?.isDrill ? [healthReasons.create('holds-drill')] : []),
+    ...[...reports].flatMap(([server, { migrationProblem: problem }]) =>
+      problem === undefined ? [] : healthReasons.create('migration-failed', { server, problem }),
+    ),
     ...listDelays('notifierSilentSeconds').map(describeSilentNotifier),
     ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing: activity })] : []),
     ...(formed ? listEngineProblems(servers, reports) : []),

@@ -36,6 +36,7 @@ export type RedisObservation = Pick<
 export interface ServerObservation {
   readonly protocol?: number
   readonly installedCertificate?: CertificateValidity
+  readonly migrationProblem?: string
   readonly notifierSilentSeconds?: number
   readonly checksColdSeconds?: number
   readonly duties?: readonly DutyStatus[]

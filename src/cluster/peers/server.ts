@@ -177,6 +177,10 @@ export function createPeerServer(
       known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, handlers.log) : known
     return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   })
+  // The previous release sends settings and restores, in its own format, to paths that this one does not have.
+  server.setNotFoundHandler((request) => {
+    throw new ApiError(apiErrors.create('upgrade-required', { servers: [getSender(request)] }))
+  })
   /** Registers a route. A handler without a result responds with an empty object. */
   const serve = <R extends Route & Pick<PeerRoute, 'method'>>(
     route: R,

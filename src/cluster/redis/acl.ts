@@ -74,8 +74,8 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
   ]
 }
 
-/** The control keys that the ingest functions read. */
-const INGEST_CONTROL_KEYS = ['cluster', 'enrolment', 'enrolment-tokens', 'probes']
+/** The control keys that the ingest functions read. `enrol*` has the tokens, also before the migration. */
+const INGEST_CONTROL_KEYS = ['cluster', 'enrol*', 'probes']
 
 /** Enough to find the master, and to be told by netq_hello that a login is required. */
 const CONNECTION_RIGHTS = 'resetchannels -@all +ping +wait +role +client|setname +fcall +time'

@@ -42,6 +42,7 @@ export class AdminConnections {
   /** The address that Redis and Sentinel are bound to; undefined for all. */
   readonly boundAddress: string | undefined
   readonly paths: InstallPaths
+  private readonly connectWithLongTimeout: () => Promise<Redis>
   private readonly toRedis: LocalRedisConnection<ClusterSecrets>
   private readonly toRedisSlow: LocalRedisConnection<ClusterSecrets>
   private readonly toSentinel: LocalRedisConnection<ClusterSecrets>
@@ -67,9 +68,9 @@ export class AdminConnections {
       })
     this.toRedis = createWatchedConnection('redis')
     this.toSentinel = createWatchedConnection('sentinel')
-    this.toRedisSlow = new LocalRedisConnection(secrets, (secrets) =>
-      connectAsAdmin({ paths, address, secrets }, 'redis', LONG_TIMEOUTS),
-    )
+    this.connectWithLongTimeout = () =>
+      connectAsAdmin({ paths, address, secrets: secrets() }, 'redis', LONG_TIMEOUTS)
+    this.toRedisSlow = new LocalRedisConnection(secrets, this.connectWithLongTimeout)
   }
 
   async redis(): Promise<Redis> {
@@ -83,6 +84,12 @@ export class AdminConnections {
   /** For commands that may take up to 30 seconds. */
   async redisWithLongTimeout(): Promise<Redis> {
     return (await this.toRedisSlow.get()).redis
+  }
+
+  /** For commands that must not share their connection, such as WATCH. */
+  async useOwnConnection(run: (redis: Redis) => Promise<void>): Promise<void> {
+    const redis = await this.connectWithLongTimeout()
+    await run(redis).finally(() => redis.disconnect())
   }
 
   close(): void {

@@ -5,14 +5,8 @@ import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
 import { alertSeveritySetting, flapHoldSetting } from '../../settings/alerts/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { scanHash } from '../../store/client/paging.ts'
-import {
-  formatAlertMember,
-  formatClusterField,
-  parseAlertMember,
-  parseStoredAlerts,
-  readAlertingStatus,
-} from '../../store/read/alerts.ts'
+import { scanControlHash } from '../../store/migrations/read.ts'
+import { formatClusterField, parseStoredAlerts, readAlertingStatus } from '../../store/read/alerts.ts'
 import type { ChangeLog } from '../../store/read/log-reader.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
@@ -79,8 +73,11 @@ export class AlertStore {
     for (const [field, text] of Object.entries(observed))
       if (field.startsWith(prefix)) pastFaults.set(field.slice(prefix.length), JSON.parse(text) as PastFault)
     const conditions = new Map<string, TrackedCondition>()
-    for await (const [id, text] of scanHash(this.redis, this.keys.alertConditions))
-      conditions.set(id, parseAlertMember(text) as TrackedCondition)
+    for await (const [id, text] of scanControlHash(
+      { redis: this.redis, keys: this.keys },
+      'alert-conditions',
+    ))
+      conditions.set(id, JSON.parse(text) as TrackedCondition)
     return {
       revision: revision ?? '',
       cursor: cursor ?? (await this.findFirstCursor()),
@@ -114,7 +111,7 @@ export class AlertStore {
 
   /** Stores the differences between two checkpoints atomically. Rejects unless the store is at `previous`. */
   async save(previous: AlertCheckpoint, next: AlertCheckpoint, status: AlertingStatus): Promise<void> {
-    const conditions = listChanges(previous.state.conditions, next.state.conditions, formatAlertMember)
+    const conditions = listChanges(previous.state.conditions, next.state.conditions)
     const rows = listChanges(previous.state.alerts, next.state.alerts).flatMap(([id, text]) => [
       ...['cluster', 'cluster', `${ALERT_KEY_PREFIX}${id}`, text],
       ...(text === '' ? ['cluster', 'cluster', `${ACKNOWLEDGMENT_KEY_PREFIX}${id}`, ''] : []),

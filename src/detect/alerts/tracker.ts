@@ -94,8 +94,7 @@ export class AlertTracker {
     return {
       nextId,
       alerts: new Map(alerts),
-      // An older release that takes over would page for a link that has only bounced.
-      conditions: new Map([...conditions.members].filter(([, one]) => isOpen(one) || this.isPlaced(one))),
+      conditions: new Map(conditions.members),
       pastFaults: new Map(pastFaults),
     }
   }

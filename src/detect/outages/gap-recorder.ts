@@ -4,8 +4,6 @@ import type { OutageState, PathCoverage, RecordingGap } from '../definitions/out
 import type { UnverifiedPaths } from './loss-selection.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
 
-type GapKind = Pick<RecordingGap, 'reason' | 'isUnverified'>
-
 /** Records the times and the nodes for which outages are unknown. */
 export class GapRecorder {
   readonly rows: Map<string, RecordingGap>
@@ -31,18 +29,22 @@ export class GapRecorder {
       const range = { start: Math.min(...starts), end: Math.max(...ends) }
       this.add({ ...range, reason, ...(nodes.count > 0 && { nodes: shortenNodes(nodes) }) }, now)
     }
-    this.followUnknownHosts(new Map(coverage.unknownHosts), { reason: 'no-data' }, now)
-    this.followUnknownHosts(new Map(unverified.ends), { reason: 'no-data', isUnverified: true }, now)
+    this.followUnknownHosts(new Map(coverage.unknownHosts), 'no-data', now)
+    this.followUnknownHosts(new Map(unverified.ends), 'unverified', now)
     for (const [id, gap] of this.rows) {
-      if (!gap.isUnverified || gap.end !== undefined) continue
+      if (gap.reason !== 'unverified' || gap.end !== undefined) continue
       const focus = shortenNodes(uniteNodes([gap.focus ?? toNodeList([]), toNodeList(unverified.focus)]))
       if (focus.count !== gap.focus?.count) this.rows.set(id, { ...gap, focus })
     }
   }
 
-  private followUnknownHosts(unknown: Map<string, number>, kind: GapKind, now: number): void {
+  private followUnknownHosts(
+    unknown: Map<string, number>,
+    reason: RecordingGap['reason'],
+    now: number,
+  ): void {
     for (const [id, gap] of [...this.rows]) {
-      if (gap.end !== undefined || gap.isUnverified !== kind.isUnverified) continue
+      if (gap.end !== undefined || gap.reason !== reason) continue
       const { nodes = toNodeList([]) } = gap
       const known = this.openNodes.get(id)
       const isMember = (name: string) =>
@@ -63,7 +65,7 @@ export class GapRecorder {
     for (const hosts of Map.groupBy(unknown, ([, since]) => Math.floor(since / AFTERMATH_MS)).values()) {
       const names = hosts.map(([name]) => name)
       const start = Math.min(now, ...hosts.map(([, since]) => since))
-      this.openNodes.set(this.add({ start, ...kind, nodes: shortenNodes(toNodeList(names)) }, now), names)
+      this.openNodes.set(this.add({ start, reason, nodes: shortenNodes(toNodeList(names)) }, now), names)
     }
   }
 

@@ -1,5 +1,4 @@
 import type { CauseReply } from '../../detect/definitions/alerts/continuous-checks.ts'
-import { listOutageNodes } from '../../detect/definitions/alerts/earlier-releases.ts'
 import { SKEW_MS } from '../../detect/definitions/alerts/timing.ts'
 import { getDetectionTime, type Outage } from '../../detect/definitions/outages/outage.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
@@ -27,7 +26,7 @@ export async function rankOutageCauses(
   // With the repair in view, the cause would rank as a change that was undone.
   const to = Math.min(now, end ? Math.max(detectedAt, (start.time + end.time) / 2) : now)
   const range = history.openRange({ from: 0, to: Math.round(to) }, now)
-  const named = new Set(listOutageNodes(outage))
+  const named = new Set(outage.namedNodes)
   const hosts = [hostname, ...range.hosts.filter((name) => named.has(name))]
   const drops = outage.isSampled ? [] : await replayDrops(outage, range)
   const unmodeled = { triggers: [], isUnmodeled: true, hosts, text: title, isHostLocal: false }

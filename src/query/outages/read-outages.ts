@@ -8,9 +8,9 @@ import {
   OUTAGE_KEY_PREFIX,
   OUTAGE_SERIES,
   type Outage,
-  parseOutageRows,
   type RecordingGap,
 } from '../../detect/definitions/outages/outage.ts'
+import { parseOutageRows } from '../../detect/definitions/outages/outage-rows.ts'
 import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { QueryDataSources } from '../core/handler.ts'
@@ -55,7 +55,7 @@ export async function readOutages(
   const widen = createBoundaryWidener(gaps, past.writes)
   // A repair is seen at once, also if it ends the doubt about other paths.
   const widenEnd = createBoundaryWidener(
-    gaps.filter(({ isUnverified }) => !isUnverified),
+    gaps.filter(({ reason }) => reason !== 'unverified'),
     past.writes,
   )
   return {
@@ -68,9 +68,7 @@ export async function readOutages(
         ...(outage.end && { end: widenEnd(outage.end, outage.id) }),
       }))
       .sort((a, b) => b.start.time - a.start.time),
-    gaps: selectGaps(gaps, { from, to }, now).map((gap) =>
-      gap.isUnverified ? { ...gap, reason: 'unverified' } : gap,
-    ),
+    gaps: selectGaps(gaps, { from, to }, now),
     recordedUntil,
     recordedSince: findInstallation(gaps, { from, to }),
   }

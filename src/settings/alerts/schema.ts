@@ -25,11 +25,6 @@ export const alertNotificationsSetting = defineScalarSetting({
   guide: 'guides/alerts.md',
   invalidCode: 'bad-alert-notifications',
   describeChange: (value) => [{ code: `alert-notifications-${value}`, facts: {} }],
-  wire: {
-    setPath: '/v1/notifier/alerts',
-    toRequest: (value) => ({ do: value === 'on' ? 'add' : 'del' }),
-    toPeerRequest: (value) => ({ on: value === 'on' }),
-  },
 })
 
 export const alertSeveritySetting = defineScalarSetting({

@@ -43,7 +43,6 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   noun: 'api-token',
   key: 'tokens',
   restore: 'never',
-  peer: { add: 'add', delete: 'del', property: 'token' },
   schema: namedRecordSchema.extend({
     scopes: z.exactOptional(z.array(z.enum(TOKEN_SCOPES)).min(1).max(TOKEN_SCOPES.length).readonly()),
     until: z.exactOptional(z.int()),

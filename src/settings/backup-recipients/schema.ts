@@ -22,7 +22,6 @@ export const backupRecipientSetting: NamedSettingDefinition<BackupRecipient> = {
   key: 'recipients',
   // Existing backups would be encrypted to keys that this cluster's operator may not hold.
   restore: 'never',
-  peer: { add: 'add-backup-recipient', delete: 'del-backup-recipient', property: 'recipient' },
   schema: namedRecordSchema.extend({ recipient: z.string().refine(isAgeRecipient) }),
   maxRecords: 100,
   routes: backupRecipientRoutes,

@@ -123,8 +123,7 @@ export const blueprintSection: Section<string> = {
   key: 'blueprint',
   noun: 'cable',
   summary: 'The expected cabling. Each cable is named after one of its ends, such as leaf01:swp51.',
-  hash: 'checks',
-  fields: [BLUEPRINT_FIELD],
+  hash: 'blueprint',
   isForAdministrators: true,
   schema: z.record(z.string().regex(END_PATTERN, `the name must be ${END_RULE}`), peerSchema),
   read: (hash) => new Map(readCables(hash).map((cable) => [toName(cable), toPeer(cable)])),
@@ -135,7 +134,7 @@ export const blueprintSection: Section<string> = {
     const kept = new Map(readCables(stored(blueprintSection)).map((cable) => [toName(cable), cable]))
     for (const name of listChanged(blueprintSection)) kept.delete(name)
     const cables = [...after(blueprintSection)].map(([name, peer]) => kept.get(name) ?? toCable(name, peer))
-    return [toFieldCall('checks', BLUEPRINT_FIELD, serializeBlueprint(cables))]
+    return [toFieldCall('blueprint', BLUEPRINT_FIELD, serializeBlueprint(cables))]
   },
 }
 
@@ -144,5 +143,5 @@ export async function replaceBlueprint(
   { write }: EditContext,
   cables: readonly ExpectedCable[],
 ): Promise<void> {
-  await write('named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: serializeBlueprint(cables) })
+  await write('checkInput', { hash: 'blueprint', field: BLUEPRINT_FIELD, text: serializeBlueprint(cables) })
 }

@@ -11,11 +11,9 @@ export const clearTextSetting = defineScalarSetting({
     example: 'refused',
   },
   guide: 'operations/tls.md',
-  wakesControlLoop: true,
   invalidCode: 'bad-clear-text',
   describeChange: (value) => [
     { code: `clear-text-${value}`, facts: {} },
     { code: 'look-at-clear-text', facts: {} },
   ],
-  wire: { toRequest: (value) => ({ refused: value === 'refused' }) },
 })

@@ -27,7 +27,7 @@ export const deviceEditResultSchema = z.object({
 
 /** Forwards a change of a device or a credential to the master. */
 export const deviceWriteRoute = {
-  path: '/v1/devices',
+  path: '/v1/settings/devices',
   request: deviceEditSchema,
   response: deviceEditResultSchema,
 }

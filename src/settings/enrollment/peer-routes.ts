@@ -1,15 +1,13 @@
 import { z } from 'zod'
 import { MAX_HOSTS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
 import { editOutcomeSchema, namedRecordSchema } from '../framework/named-setting.ts'
-import { ENROLLMENT_MODES } from './modes.ts'
 
 const hostname = z.string().max(253)
 
-/** Forwards a change of the mode, an approval or a change of the tokens to the master. */
+/** Forwards an approval or a change of the tokens to the master. */
 export const enrollmentWriteRoute = {
-  path: '/v1/enrolment',
+  path: '/v1/settings/enrollment',
   request: z.discriminatedUnion('do', [
-    z.object({ do: z.literal('choose'), choice: z.enum(ENROLLMENT_MODES) }),
     z.object({
       do: z.literal('accept'),
       // `digest` is the SHA-1 of the agent's secret, a prefix of it, or `-` for an agent without a secret.

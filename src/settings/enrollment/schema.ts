@@ -28,7 +28,6 @@ export const PENDING_AGENT_ACTIVE_MS = 60_000
 export const enrollmentSetting = defineScalarSetting({
   name: 'enrollment',
   restore: 'never',
-  formerName: 'enrolment',
   values: ENROLLMENT_MODES,
   default: 'open',
   commands: {
@@ -39,10 +38,4 @@ export const enrollmentSetting = defineScalarSetting({
   guide: 'operations/agents.md',
   invalidCode: 'bad-choice',
   describeChange: (enrolment) => [{ code: 'enrolment-set', facts: { enrolment } }],
-  wire: {
-    toRequest: (choice) => ({ choice }),
-    toPeerRequest: (choice) => ({ do: 'choose', choice }),
-    hash: 'enrolment',
-    field: 'choice',
-  },
 })

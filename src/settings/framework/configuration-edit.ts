@@ -9,7 +9,7 @@ const namesSchema = z.array(z.string().max(253)).max(MAX_ITEMS)
 const FUNCTION_NAMES: readonly string[] = [
   ...['netq_token', 'netq_labels', 'netq_limit', 'netq_settings'],
   ...['netq_put_credential', 'netq_del_credential', 'netq_del_device'],
-  ...CONFIGURABLE_SETTINGS.map(({ wire }) => wire.redisFunction),
+  ...CONFIGURABLE_SETTINGS.map(({ redisFunction }) => redisFunction),
 ]
 
 /** The argument of `netq_configure` (store/lua/configuration.lua). */

@@ -36,18 +36,11 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   readonly noun: string
   /** The command that lists the records, if it is not `netq show <noun>`. */
   readonly showCommand?: string
-  /** Names the Redis hash `c:<key>` and the list in JSON output. */
+  /** Names the Redis hash `c:<key>` and, unless there is a `jsonKey`, the list in JSON output. */
   readonly key: string
+  readonly jsonKey?: string
   /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
-  /** The `do` values of the peer messages, and the property that carries the record. */
-  readonly peer: {
-    readonly add: string
-    /** Absent if records cannot be changed. */
-    readonly replace?: string
-    readonly delete: string
-    readonly property: string
-  }
   /** Validates a record that a peer forwards to the master. */
   readonly schema: z.ZodType<T>
   /** The message of `codes.full` states this number too. */

@@ -24,56 +24,60 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = LISTED_SETTINGS
 /** The largest record is a change with its report. */
 const MAX_RECORD_CHARS = 250_000
 
-/** An edit in its wire format, which servers of other releases also send and accept. */
-export interface NamedSettingEdit {
-  readonly do: string
-  /** The record to delete. */
-  readonly name?: string
-  /** The SHA-256 of a new API token, in hex. */
-  readonly digest?: string
-  /** The JSON text of the record to replace, or '' if none is stored. */
-  readonly previous?: string
-  /** The record to add, under the setting's `peer.property`. */
-  readonly [property: string]: unknown
-}
+/** An edit of one record. `key` is that of its setting. */
+export type NamedSettingEdit = { readonly key: string } & (
+  | {
+      readonly do: 'add'
+      readonly record: NamedSettingRecord
+      /** The SHA-256 of a new API token, in hex. */
+      readonly digest?: string
+    }
+  | {
+      readonly do: 'replace'
+      readonly record: NamedSettingRecord
+      /** The JSON text of the record to replace, or '' if none is stored. */
+      readonly previous: string
+    }
+  | { readonly do: 'del'; readonly name: string }
+)
 
 export function buildAddEdit<T extends NamedSettingRecord>(
-  { peer }: SettingStorage<T>,
+  { key }: SettingStorage<T>,
   record: T,
   digest?: string,
 ): NamedSettingEdit {
-  return { do: peer.add, ...(digest === undefined ? {} : { digest }), [peer.property]: record }
+  return { key, do: 'add', record, ...(digest !== undefined && { digest }) }
 }
 
 /** The master applies this edit only if it still has `previous`, so that no concurrent change is lost. */
 export function buildReplaceEdit<T extends NamedSettingRecord>(
-  { peer }: SettingStorage<T>,
+  { key }: SettingStorage<T>,
   record: T,
   previous: T | undefined,
 ): NamedSettingEdit {
-  return { do: peer.replace!, previous: previous ? JSON.stringify(previous) : '', [peer.property]: record }
+  return { key, do: 'replace', record, previous: previous ? JSON.stringify(previous) : '' }
 }
 
-export function buildDeleteEdit({ peer }: SettingStorage, name: string): NamedSettingEdit {
-  return { do: peer.delete, name }
+export function buildDeleteEdit({ key }: SettingStorage, name: string): NamedSettingEdit {
+  return { key, do: 'del', name }
+}
+
+function listEditSchemas({ key, schema: record, hasToken }: SettingStorage): z.ZodType[] {
+  const edit = z.object({ key: z.literal(key) })
+  const digest = hasToken ? { digest: z.string().regex(/^[0-9a-f]{64}$/) } : {}
+  const replace = edit.extend({
+    do: z.literal('replace'),
+    record,
+    previous: z.string().max(MAX_RECORD_CHARS),
+  })
+  return [
+    edit.extend({ do: z.literal('add'), record, ...digest }),
+    edit.extend({ do: z.literal('del'), name: z.string().max(100) }),
+    // A token's record is stored under its digest, where a replacement by name would not find it.
+    ...(hasToken ? [] : [replace]),
+  ]
 }
 
 export const namedSettingEditSchema = z.union(
-  STORED_SETTINGS.flatMap(({ peer, schema, hasToken }) => [
-    z.object({
-      do: z.literal(peer.add),
-      ...(hasToken ? { digest: z.string().regex(/^[0-9a-f]{64}$/) } : {}),
-      [peer.property]: schema,
-    }),
-    z.object({ do: z.literal(peer.delete), name: z.string().max(100) }),
-    ...(peer.replace === undefined
-      ? []
-      : [
-          z.object({
-            do: z.literal(peer.replace),
-            previous: z.string().max(MAX_RECORD_CHARS),
-            [peer.property]: schema,
-          }),
-        ]),
-  ]),
+  STORED_SETTINGS.flatMap(listEditSchemas),
 ) as z.ZodType<NamedSettingEdit>

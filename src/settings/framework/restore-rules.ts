@@ -19,8 +19,7 @@ export interface RestoreItem {
   readonly rule: RestoreRule
   /** Without the cluster's prefix. A final `*` matches the keys that no other item names. */
   readonly key: string
-  /** Set if the item is one field of a hash. */
-  readonly field?: string
+  /** Set if the item is this setting's field of the hash. */
   readonly scalar?: ScalarSetting
 }
 
@@ -41,12 +40,14 @@ export function listRestoreItems(): RestoreItem[] {
     ...declare('adopt', 'labels', 'c:labels'),
     ...declare('adopt', 'intent', 'c:intent'),
     ...declare('adopt', 'limits', 'c:limits'),
-    { name: 'blueprint', rule: 'adopt', key: 'c:checks', field: 'blueprint' },
+    ...declare('adopt', 'blueprint', 'c:blueprint'),
     ...STORED_SETTINGS.flatMap(({ restore, noun, key }) => declare(restore, noun, `c:${key}`)),
-    ...SCALAR_SETTINGS.map((scalar) => {
-      const { name, restore, wire } = scalar
-      return { name, rule: restore, key: `c:${wire.hash}`, field: wire.field, scalar }
-    }),
+    ...SCALAR_SETTINGS.map((scalar) => ({
+      name: scalar.name,
+      rule: scalar.restore,
+      key: 'c:cluster',
+      scalar,
+    })),
     ...declare('fill', 'recent statistics', 'd:stats'),
     ...declare('fill', 'notification log', 'c:notifications'),
     ...declare('fill', 'probe assignments', 'c:probes'),
@@ -58,15 +59,8 @@ export function listRestoreItems(): RestoreItem[] {
     ...declare('keep', 'delivery progress', 'c:cursors', 'c:audit-senders'),
     ...declare('keep', 'pollers', 'c:poller-key', 'd:pollers', 'd:triggers', 'd:reach', 'd:login-attempts'),
     ...declare('keep', 'custom checks', 'c:checks'),
-    ...declare('never', 'enrollment', 'c:enrolment'),
-    ...declare('never', 'enrollment-token', 'c:enrolment-tokens'),
+    ...declare('never', 'enrollment-token', 'c:enrollment-tokens'),
     ...declare('never', 'audit-syslog', 'c:audit-state'),
     ...declare('never', 'agent logins and approvals', 'd:logins', 'd:asking', 'd:asking-n', 'c:departed'),
   ]
 }
-
-/**
- * Release 0.3.0 marked an operator's choice only for alert notifications. Any other scalar setting also
- * counts as chosen if it differs from the value of a new cluster.
- */
-export const isChoiceAlwaysMarked = ({ name }: ScalarSetting): boolean => name === 'alert-notifications'

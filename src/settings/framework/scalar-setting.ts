@@ -4,28 +4,8 @@ import type { ErrorValue } from '../../base/messages/errors.ts'
 import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 import type { FieldForm } from './section-form.ts'
 
-/** The JSON body that stands for a value. */
-type ValueBody = Readonly<Record<string, string | boolean>>
-
-/** The names on which other releases depend. By default they derive from the setting's name. */
-interface WireNames<V extends string> {
-  /** The admin route that changes the setting: `/v1/<name>/set`. Its body is `{ mode: <value> }`. */
-  readonly setPath: string
-  toRequest(value: V): ValueBody
-  /** The admin route that shows it, `/v1/<name>/show`, and the key of its JSON: the name in camel case. */
-  readonly showPath: string
-  readonly jsonKey: string
-  /** The peer call to the master: `/v1/<name>`, with the body of the admin route. */
-  readonly peerPath: string
-  toPeerRequest(value: V): ValueBody
-  /** The Redis function `netq_<name>`, which writes the field `<name>` of the hash `c:cluster`. */
-  readonly redisFunction: string
-  readonly hash: 'cluster' | 'enrolment'
-  readonly field: string
-}
-
 interface ScalarSettingDeclaration<V extends string, Name extends string> {
-  /** The keyword in `netq set|show <name>`. */
+  /** The keyword in `netq set|show <name>`, and the field of the hash `c:cluster`. */
   readonly name: Name
   readonly values: readonly V[]
   /** The value until one is stored, and so after an upgrade. */
@@ -50,18 +30,13 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly guide: string
   /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
-  /** If true, a change wakes the control loop, which applies it to Redis and Sentinel. */
-  readonly wakesControlLoop?: true
   /** Replace the messages `bad-setting` and `setting-changed`, and the text of `show`. */
   readonly invalidCode?: ErrorValue['code']
   describeChange?(value: NoInfer<V>): CommandResult[]
   formatValue?(value: NoInfer<V>): string
-  /** An earlier spelling of the name. The wire names derive from it. */
-  readonly formerName?: string
-  readonly wire?: Partial<WireNames<NoInfer<V>>>
 }
 
-/** Its handler receives the value that the body stands for. */
+/** Its body is `{ mode: <value> }`, and its handler receives the value. */
 type SetRoute<V extends string> = AdminRoute & { schema(zod: Zod): ZodType<V> }
 
 /**
@@ -69,52 +44,29 @@ type SetRoute<V extends string> = AdminRoute & { schema(zod: Zod): ZodType<V> }
  * call, Redis function and reference entry derive from this, once index.ts lists its directory.
  */
 export interface ScalarSetting<V extends string = string, Name extends string = string>
-  extends Omit<ScalarSettingDeclaration<V, Name>, 'wire'> {
-  readonly wire: WireNames<V>
+  extends ScalarSettingDeclaration<V, Name> {
+  readonly redisFunction: string
   readonly routes: { readonly set: SetRoute<V>; readonly show: AdminRoute }
 }
 
-/** Completes a declaration with the wire names that it leaves out. */
+/** Adds what derives from a declaration. */
 export function defineScalarSetting<const V extends string, const Name extends string>(
   declaration: ScalarSettingDeclaration<V, Name>,
 ): ScalarSetting<V, Name> {
-  const name = declaration.formerName ?? declaration.name
-  const toRequest = declaration.wire?.toRequest ?? ((mode: V) => ({ mode }))
-  const wire: WireNames<V> = {
-    setPath: `/v1/${name}/set`,
-    toRequest,
-    showPath: `/v1/${name}/show`,
-    jsonKey: name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase()),
-    peerPath: `/v1/${name}`,
-    toPeerRequest: toRequest,
-    redisFunction: `netq_${name.replaceAll('-', '_')}`,
-    hash: 'cluster',
-    field: name,
-    ...declaration.wire,
-  }
-  const { values, invalidCode } = declaration
-  const decode = (body: unknown) => decodeScalarValue(values, toRequest, body)
+  const { name, values, invalidCode } = declaration
+  const decode = (body: unknown) => values.find((value) => value === Object(body).mode)
   const set: SetRoute<V> = {
-    path: wire.setPath,
+    path: `/v1/${name}/set`,
     role: 'administrator',
     auditName: nameSetCommand(declaration),
     selectAuditName: (body) => nameSetCommand(declaration, decode(body)),
     schema: (z) => z.preprocess(decode, z.literal(values)),
     invalid: invalidCode
       ? ({ code: invalidCode, facts: {} } as ErrorValue)
-      : { code: 'bad-setting', facts: { setting: declaration.name, known: values } },
+      : { code: 'bad-setting', facts: { setting: name, known: values } },
   }
-  return { ...declaration, wire, routes: { set, show: { path: wire.showPath, role: 'anyone' } } }
-}
-
-/** Returns the value that a request body stands for, or undefined if the body is invalid. */
-export function decodeScalarValue<V extends string>(
-  values: readonly V[],
-  encode: (value: V) => ValueBody,
-  body: unknown,
-): V | undefined {
-  const received = Object(body) as Record<string, unknown>
-  return values.find((value) => Object.entries(encode(value)).every(([key, item]) => received[key] === item))
+  const show: AdminRoute = { path: `/v1/${name}/show`, role: 'anyone' }
+  return { ...declaration, redisFunction: `netq_${name.replaceAll('-', '_')}`, routes: { set, show } }
 }
 
 /** Returns the command that sets `value`, or without one, a name for all the commands that set a value. */

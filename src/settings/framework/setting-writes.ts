@@ -15,23 +15,29 @@ import { MAX_CHECK_INPUT_CHARS, MAX_CONFIGURATION_BYTES } from './configuration.
 import { configurationEditSchema } from './configuration-edit.ts'
 import { editOutcomeSchema } from './named-setting.ts'
 import { namedSettingEditSchema } from './registry.ts'
-import type { ScalarSetting } from './scalar-setting.ts'
-import { SCALAR_SETTINGS, type ScalarSettingName } from './scalar-settings.ts'
+import { SCALAR_SETTINGS } from './scalar-settings.ts'
+
+const scalarEditSchema = z.union(
+  SCALAR_SETTINGS.map(({ name, values }) => z.object({ name: z.literal(name), value: z.literal(values) })),
+)
 
 const writes = {
+  scalar: { path: '/v1/settings/scalar', request: scalarEditSchema, response: z.object({}) },
   named: {
-    // The path predates the other named settings, and peers of older releases use it.
-    path: '/v1/token',
-    request: z.union([
-      namedSettingEditSchema,
-      // Replaces the blueprint or a server's custom checks. Empty text deletes them.
-      z.object({
-        do: z.literal('set-basis'),
-        name: z.string().max(100),
-        text: z.string().max(MAX_CHECK_INPUT_CHARS),
-      }),
-    ]),
+    path: '/v1/settings/named',
+    request: namedSettingEditSchema,
     response: z.object({ outcome: editOutcomeSchema }),
+    bodyLimit: 2 * MAX_CHECK_INPUT_CHARS,
+  },
+  /** Replaces the blueprint or a server's custom checks. Empty text deletes them. */
+  checkInput: {
+    path: '/v1/settings/check-input',
+    request: z.object({
+      hash: z.enum(['blueprint', 'checks']),
+      field: z.string().max(100),
+      text: z.string().max(MAX_CHECK_INPUT_CHARS),
+    }),
+    response: z.object({}),
     bodyLimit: 2 * MAX_CHECK_INPUT_CHARS,
   },
   intent: intentWriteRoute,
@@ -40,7 +46,7 @@ const writes = {
   labels: labelsWriteRoute,
   devices: deviceWriteRoute,
   configuration: {
-    path: '/v1/configuration',
+    path: '/v1/settings/configuration',
     request: configurationEditSchema,
     response: z.object({ outcome: editOutcomeSchema }),
     bodyLimit: 4 * MAX_CONFIGURATION_BYTES,
@@ -60,27 +66,14 @@ const writes = {
   },
 }
 
-function toScalarWrite({ values, wire }: ScalarSetting) {
-  const toLiterals = (value: string) =>
-    Object.entries(wire.toPeerRequest(value)).map(([key, item]) => [key, z.literal(item)] as const)
-  const request = z.union(values.map((value) => z.object(Object.fromEntries(toLiterals(value)))))
-  return { path: wire.peerPath, request, response: z.object({}) }
-}
-
-/** The enrollment mode shares its call with approvals and tokens, so `writes` takes precedence. */
-type Writes = typeof writes &
-  Record<Exclude<ScalarSettingName, keyof typeof writes>, ReturnType<typeof toScalarWrite>>
+type Writes = typeof writes
 
 export type SettingKind = keyof Writes
 export type SettingEdit<K extends SettingKind> = z.infer<Writes[K]['request']>
 export type SettingWriteResult<K extends SettingKind> = z.infer<Writes[K]['response']>
 
-const scalarWrites = Object.fromEntries(
-  SCALAR_SETTINGS.map((setting) => [setting.name, toScalarWrite(setting)]),
-)
-
 /** The peer calls with which a server forwards a change of settings to the master. */
-export const SETTING_WRITE_RPCS = { ...scalarWrites, ...writes } as Writes as {
+export const SETTING_WRITE_RPCS = writes as {
   readonly [K in SettingKind]: {
     readonly path: string
     readonly request: z.ZodType<SettingEdit<K>>
@@ -88,3 +81,10 @@ export const SETTING_WRITE_RPCS = { ...scalarWrites, ...writes } as Writes as {
     readonly bodyLimit?: number
   }
 }
+
+/**
+ * True for a change that waits for the store's migration. The others keep agents, audits and alerts working
+ * during an upgrade, so their calls must keep their form. The previous release knows no other path.
+ */
+export const needsMigratedStore = (kind: SettingKind): boolean =>
+  writes[kind].path.startsWith('/v1/settings/')

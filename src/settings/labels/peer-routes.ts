@@ -4,7 +4,7 @@ import { MAX_STORED_LABEL_CHARS } from './schema.ts'
 
 /** Forwards the labels to the master. */
 export const labelsWriteRoute = {
-  path: '/v1/labels',
+  path: '/v1/settings/labels',
   // Replaces all labels, if `previous` is still their revision. Otherwise the outcome is TAKEN.
   request: z.object({
     previous: z.string().max(36),

@@ -3,7 +3,7 @@ import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from './s
 
 /** Forwards a change of a limit to the master. */
 export const limitWriteRoute = {
-  path: '/v1/limit',
+  path: '/v1/settings/limit',
   request: z.object({
     name: z.enum(limitNames as [LimitName, ...LimitName[]]),
     amount: z.exactOptional(z.int().min(1).max(MAX_LIMIT_VALUE)),

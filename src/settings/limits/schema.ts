@@ -20,10 +20,7 @@ export const LIMIT_DEFINITIONS = {
   'past-days': { label: 'Days of history', amount: 30, of: 'all', unit: '' },
   /** The size of the history. It is also capped at a third of the disk, which is usually less. */
   'past-gigabytes': { label: 'Gigabytes of history', amount: 3000, of: 'all', unit: '' },
-  /**
-   * The audit log's retention if `past-days` is shorter. It is stored with the log (store/lua/limits.lua), so
-   * that no configuration file or restore can lower it.
-   */
+  /** The audit log's retention if `past-days` is shorter. No configuration file or restore can lower it. */
   'audit-days': { label: 'Days of audit log', amount: 30, of: 'all', unit: '' },
 } as const
 

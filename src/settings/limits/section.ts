@@ -69,18 +69,14 @@ export const limitsSection: Section<number> = {
   write: writeLimits,
 }
 
-function writeLimits({ before, after, listChanged }: PlanContext): FunctionCall[] {
-  const calls = LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map(
+function writeLimits({ after, listChanged }: PlanContext): FunctionCall[] {
+  return LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map(
     (limit): FunctionCall => [
       'netq_limit',
       toLimitHashField(limit),
       String(after(limitsSection).get(toLimitKey(limit)) ?? ''),
     ],
   )
-  const days = resolveAmount(before(limitsSection), { name: 'past-days' })
-  if (resolveAmount(after(limitsSection), { name: 'past-days' }) >= days) return calls
-  // Stores audit-days unless it exists. netq_limit does that too, but not in the library of release 0.4.0.
-  return [['netq_token', 'audit-state', 'replace', 'min-days', String(days), ''], ...calls]
 }
 
 /** Validates the request of `netq set limit`. Throws ApiError if it is invalid. */

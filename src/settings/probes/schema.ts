@@ -19,5 +19,4 @@ export const probesSetting = defineScalarSetting({
   invalidCode: 'bad-probes',
   describeChange: (value) => [{ code: `probes-${value}`, facts: {} }],
   formatValue: (value) => `Probes are ${value}.`,
-  wire: { toRequest: (value) => ({ on: value === 'on' }) },
 })

@@ -41,7 +41,6 @@ export const siteSetting: NamedSettingView<Site> = {
   noun: 'site',
   key: 'sites',
   restore: 'never',
-  peer: { add: 'add-site', replace: 'replace-site', delete: 'del-site', property: 'site' },
   schema: namedRecordSchema.extend({ access: z.exactOptional(accessSchema) }),
   maxRecords: 100,
   routes: siteRoutes,

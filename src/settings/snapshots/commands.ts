@@ -26,7 +26,7 @@ export const snapshotCommands: AdminCommandSpecs = {
   },
   'del snapshot <name>': {
     summary: 'Delete a snapshot. History is not affected',
-    values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
+    values: { name: { description: 'snapshot name', completeFrom: 'snapshots' } },
     route: snapshotRoutes.delete,
     body: ({ name }) => ({ name }),
   },

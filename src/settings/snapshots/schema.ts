@@ -18,9 +18,9 @@ export interface NamedSnapshot extends NamedSettingRecord {
 
 export const snapshotSetting: NamedSettingDefinition<NamedSnapshot> = {
   noun: 'snapshot',
-  key: 'moments',
+  key: 'snapshots',
+  jsonKey: 'moments',
   restore: 'adopt',
-  peer: { add: 'add-moment', delete: 'del-moment', property: 'moment' },
   schema: namedRecordSchema.extend({ time: z.int() }),
   maxRecords: 100,
   routes: snapshotRoutes,

@@ -81,7 +81,6 @@ export const ssoSetting: SettingStorage<SsoSetting> = {
   noun: 'sso',
   key: 'sso',
   restore: 'never',
-  peer: { add: 'add-sso', replace: 'replace-sso', delete: 'del-sso', property: 'sso' },
   schema: ssoRecordSchema,
   maxRecords: 1,
   compare: () => 0,

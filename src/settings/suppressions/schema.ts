@@ -70,7 +70,6 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   noun: 'suppression',
   key: 'suppressions',
   restore: 'adopt',
-  peer: { add: 'add-suppression', delete: 'del-suppression', property: 'suppression' },
   schema: namedRecordSchema.extend({
     check: z.string().max(40),
     tests: z.exactOptional(patternSchema),

@@ -45,7 +45,6 @@ export const thresholdSetting: SettingStorage<ThresholdRule> = {
   showCommand: 'netq show tca',
   key: 'thresholds',
   restore: 'adopt',
-  peer: { add: 'add-threshold', replace: 'replace-threshold', delete: 'del-threshold', property: 'rule' },
   schema: namedRecordSchema.extend({
     eventId: z.string().regex(/^\w{1,64}$/),
     hostname: z.string().max(MAX_SCOPE_PATTERN_CHARS),

@@ -125,7 +125,6 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   showCommand: 'netq config ts show validation',
   key: 'validations',
   restore: 'adopt',
-  peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },
   schema: namedRecordSchema.extend({
     check: z.string().max(40),
     every: z.int().min(MIN_VALIDATION_INTERVAL_MS),

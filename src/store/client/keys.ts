@@ -21,6 +21,10 @@ export function requireSupportedStoreFormat(format: string | null | undefined): 
   requireSupportedVersion('store', 'the store', Number(format ?? 1))
 }
 
+/** True for the field `format` of a store that awaits its migration. A new store has no such field. */
+export const isUnmigrated = (format: string | null | undefined): boolean =>
+  Boolean(format) && Number(format) < FORMAT_VERSIONS.store
+
 /**
  * Builds the names of the Redis keys that readers use. lua/prelude.lua documents all keys and their contents.
  * @param prefix the cluster's secret key prefix (see base/config/secrets.ts)
@@ -50,16 +54,17 @@ export function buildStoreKeys(prefix: string) {
     observed: `${prefix}c:observed`,
     baseline: `${prefix}c:baseline`,
     alerting: `${prefix}c:alerting`,
-    alertConditions: `${prefix}c:alert-conditions`,
     cursors: `${prefix}c:cursors`,
     notifications: `${prefix}c:notifications`,
     audit: (category: string) => `${prefix}c:audit:${category}`,
     auditState: `${prefix}c:audit-state`,
     settings: `${prefix}c:settings`,
-    namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
+    /** A control hash by name. migrations/read.ts reads those that a migration changes. */
+    control: (name: string) => `${prefix}c:${name}`,
     /** Written and deleted whenever a scalar setting changes, for those who watch it. */
     scalarsChanged: `${prefix}c:scalars-changed`,
     checks: `${prefix}c:checks`,
+    blueprint: `${prefix}c:blueprint`,
     intent: `${prefix}c:intent`,
     labels: `${prefix}c:labels`,
     probes: `${prefix}c:probes`,
@@ -69,8 +74,6 @@ export function buildStoreKeys(prefix: string) {
     pollerKey: `${prefix}c:poller-key`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,
-    enrolment: `${prefix}c:enrolment`,
-    enrolmentTokens: `${prefix}c:enrolment-tokens`,
     serverAgents: `${prefix}c:server-agents`,
     serverHosts: `${prefix}c:server-hosts`,
     departed: `${prefix}c:departed`,

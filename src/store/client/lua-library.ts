@@ -2,11 +2,7 @@ import type { Redis } from 'ioredis'
 import { CLOCK_SETTLE_MS } from '../../base/platform/clock.ts'
 import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
-import {
-  isChoiceAlwaysMarked,
-  listRestoreItems,
-  type RestoreItem,
-} from '../../settings/framework/restore-rules.ts'
+import { listRestoreItems, type RestoreItem } from '../../settings/framework/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 import { LIMIT_DEFINITIONS } from '../../settings/limits/schema.ts'
 import { MAX_DOCUMENT_BYTES } from '../../stats/definitions/samples.ts'
@@ -42,7 +38,9 @@ import restoreSettings from '../lua/restore-settings.lua'
 import samples from '../lua/samples.lua'
 import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
-import { STORE_FORMAT_VERSION } from './keys.ts'
+import { buildStoreKeys, isUnmigrated, STORE_FORMAT_VERSION } from './keys.ts'
+
+export type RedisCommand = readonly [name: string, ...args: string[]]
 
 /** Hides a module's locals from later modules, because Lua allows only 200 locals in scope at a time. */
 const toBlock = (source: string) => `do\n${source}\nend`
@@ -51,19 +49,17 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, clock, logins, admission, limits, agents, samples, batchParse, tableState],
   toBlock([lostChanges, batch].join('\n')),
-  ...[toBlock(cluster), migrateHostnames, toBlock(audit), deviceHolds],
+  ...[toBlock(cluster), toBlock(migrateHostnames), toBlock(audit), deviceHolds],
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
   toBlock(cableBalances),
 ]
 
-function formatRestoreItem({ key, rule, field, scalar }: RestoreItem): string {
-  const texts = { key, rule, field, default: scalar?.default, initial: scalar && (scalar.initial ?? '') }
-  const fields = Object.entries(texts).flatMap(([name, text]) =>
-    text === undefined ? [] : `${name} = '${text}'`,
-  )
-  return `{ ${fields.join(', ')}${scalar && isChoiceAlwaysMarked(scalar) ? ', is_marked = true' : ''} }`
+function formatRestoreItem({ key, rule, scalar }: RestoreItem): string {
+  const values = scalar && { field: scalar.name, default: scalar.default, initial: scalar.initial ?? '' }
+  const fields = Object.entries({ key, rule, ...values }).map(([name, text]) => `${name} = '${text}'`)
+  return `{ ${fields.join(', ')} }`
 }
 
 const LUA_TEMPLATE = LUA_MODULES.join('\n')
@@ -74,8 +70,8 @@ export function buildLuaLibrary(prefix: string): string {
   const tableNames = tables.map(({ name }) => `'${name}'`)
   const documentLimits = Object.entries(MAX_DOCUMENT_BYTES).map(([kind, bytes]) => `${kind} = ${bytes}`)
   const scalarSettings = SCALAR_SETTINGS.map(
-    ({ wire, initial = '' }) =>
-      `{ name = '${wire.redisFunction}', hash = '${wire.hash}', field = '${wire.field}', initial = '${initial}' }`,
+    ({ redisFunction, name, initial = '' }) =>
+      `{ name = '${redisFunction}', field = '${name}', initial = '${initial}' }`,
   )
   const values: Readonly<Record<string, string>> = {
     PREFIX: prefix,
@@ -97,22 +93,35 @@ export function buildLuaLibrary(prefix: string): string {
 
 /**
  * Loads the function library into a master, unless the same source is already loaded. Replicas receive it
- * through replication. Hostnames are migrated to their canonical form in the same transaction, because an
- * agent that said hello in between would start over as a new host.
+ * through replication. A store in an older format keeps the library that wrote it until its migration.
  * @returns true if the library was loaded
  */
 export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<boolean> {
-  const source = buildLuaLibrary(prefix)
+  if (isUnmigrated(await admin.hget(buildStoreKeys(prefix).cluster, 'format'))) return false
   const [loaded] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
-  if (loaded && String(loaded[loaded.indexOf('library_code') + 1]) === source) return false
+  if (loaded && String(loaded[loaded.indexOf('library_code') + 1]) === buildLuaLibrary(prefix)) return false
+  return replaceLuaLibrary(admin, prefix)
+}
+
+/**
+ * Loads the function library, and runs further commands in the same transaction.
+ * @returns false, with nothing changed, if a key that this connection watches has changed
+ */
+export async function replaceLuaLibrary(
+  admin: Redis,
+  prefix: string,
+  commands: readonly RedisCommand[] = [],
+): Promise<boolean> {
+  const transaction = admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', buildLuaLibrary(prefix))
+  for (const command of commands) transaction.call(...command)
   // A full store rejects FUNCTION LOAD, and only the library can free memory, so lift maxmemory briefly. All
   // three requests are sent together, so the limit is restored even if this process dies.
   const [, maxMemory = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
   const [, replies] = await Promise.all([
     admin.config('SET', 'maxmemory', 0),
-    admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', source).call('FCALL', 'netq_names', 0).exec(),
+    transaction.exec(),
     admin.config('SET', 'maxmemory', maxMemory),
   ])
   for (const [error] of replies ?? []) if (error) throw error
-  return true
+  return replies !== null
 }

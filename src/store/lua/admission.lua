@@ -93,10 +93,10 @@ end
 
 -- Returns the reason why a new host may not enroll, or nil if it may.
 local function check_enrollment(host, token)
-  local mode = call('HGET', CONTROL .. 'enrolment', 'choice')
+  local mode = call('HGET', CONTROL .. 'cluster', 'enrollment')
   if not mode or mode == 'open' then return nil end
   if mode == 'token' then
-    local record = token and token ~= '' and call('HGET', CONTROL .. 'enrolment-tokens', redis.sha1hex(token))
+    local record = token and token ~= '' and call('HGET', CONTROL .. 'enrollment-tokens', redis.sha1hex(token))
     if record and now_ms() < (decode(record)['until'] or math.huge) then return nil end
     return host .. ' is a new host and needs a valid enrollment token: netq config add server <servers> token <token>'
   end

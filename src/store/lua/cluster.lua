@@ -1,8 +1,8 @@
 -- The master's heartbeat, the cluster membership and the scalar settings. Called by cts-auth.
 
--- The version of the key layout. cluster/backup/store-summary.ts checks it before a restore.
+-- The version of the key layout (store/migrations).
 local FORMAT_VERSION = '@FORMAT@'
--- The function name, hash, field and initial value of each setting in settings/framework/scalar-settings.ts.
+-- The function name, field and initial value of each setting in settings/framework/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...
@@ -104,7 +104,7 @@ local function set_cluster(_, args)
   end
   -- Every release sets the ID, if only to '', so a store without one is new. Others keep the defaults.
   for _, setting in ipairs(fields[1] and {} or SCALAR_SETTINGS) do
-    if setting.initial ~= '' then call('HSETNX', CONTROL .. setting.hash, setting.field, setting.initial) end
+    if setting.initial ~= '' then call('HSETNX', CONTROL .. 'cluster', setting.field, setting.initial) end
   end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))
@@ -131,7 +131,7 @@ for i = 1, #SCALAR_SETTINGS do
   local setting = SCALAR_SETTINGS[i]
   register_for_servers(setting.name, function(_, args)
     -- A restore keeps an operator's choice.
-    call('HSET', CONTROL .. setting.hash, setting.field, args[1], setting.field .. '-chosen', '1')
+    call('HSET', CONTROL .. 'cluster', setting.field, args[1], setting.field .. '-chosen', '1')
     if SIDE_EFFECTS[setting.name] then SIDE_EFFECTS[setting.name](args[1]) end
     announce_scalars()
     return 'OK'

@@ -272,7 +272,7 @@ end
 -- Until the limit audit-days is stored, it equals the history's retention. Whatever changes that retention
 -- calls this afterward with the previous one, so that a shorter history never shortens the audit log.
 local function keep_audit_days(days)
-  if days > read_history_days(CONTROL) then call('HSETNX', CONTROL .. 'audit-state', 'min-days', int(days)) end
+  if days > read_history_days(CONTROL) then call('HSETNX', CONTROL .. 'limits', 'audit-days', int(days)) end
 end
 
 -- netq_limit name amount

@@ -78,7 +78,7 @@ local function revoke_server(_, args)
   local digest, token = match(call('HGET', SERVER_AGENTS, args[1]) or '', '^%S+ (%x+) (%S+)$')
   call('HDEL', SERVER_AGENTS, args[1])
   if not digest then return {} end
-  call('HDEL', CONTROL .. 'enrolment-tokens', token)
+  call('HDEL', CONTROL .. 'enrollment-tokens', token)
   local hosts = revoke_secret(digest)
   for _, host in ipairs(hosts) do call('HSET', DEPARTED, host, args[1] .. ' ' .. digest) end
   return hosts

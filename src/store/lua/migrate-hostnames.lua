@@ -1,5 +1,5 @@
--- Migrates hosts that are stored under a non-canonical name (see canonical_host). The first build of 0.1.0
--- stored names verbatim, and so do its backups.
+-- A migration from store format 1 (store/migrations), in which a host may be stored under a non-canonical name
+-- (see canonical_host).
 
 -- Renames a host and all its keys. If two hosts map to the same name, the one seen last wins. The other is
 -- decommissioned, and its agent is rejected if it is still running.
@@ -52,6 +52,6 @@ local function migrate_hostnames()
 end
 
 -- netq_names
--- Gives all hosts their canonical names, and returns the number renamed. The master's cts-auth calls it in
--- the transaction that loads the library, before any agent can say hello.
+-- Gives all hosts their canonical names, and returns the number renamed. It runs in the transaction of
+-- the migration, because an agent that said hello in between would start over as a new host.
 register_for_servers('netq_names', migrate_hostnames, 'allow-oom')

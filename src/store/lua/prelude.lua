@@ -96,7 +96,6 @@
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
 | CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
 |                          |        | cursor:<category>     | the last entry that was forwarded
-|                          |        | min-days              | the limit audit-days
 |                          |        | expired               | entries before this time were deleted as too old
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
@@ -106,7 +105,7 @@
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
 | CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
 | CONTROL planned-changes  | HASH   | <name>                | a planned change and its report, as JSON
-| CONTROL moments          | HASH   | <name>                | a named snapshot, as JSON
+| CONTROL snapshots        | HASH   | <name>                | a named snapshot, as JSON
 | CONTROL sites            | HASH   | <name>                | another cluster's servers and token, as JSON
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
@@ -115,18 +114,17 @@
 | CONTROL devices          | HASH   | <host>                | a polled device, as JSON (settings/devices/schema.ts)
 | CONTROL profiles         | HASH   | <name>                | an operator's hardware profile, as JSON
 | CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON
-| CONTROL checks           | HASH   | blueprint             | the expected cabling
-|                          |        | own <ip>              | that server's custom checks
+| CONTROL blueprint        | HASH   | cables                | the expected cabling, as JSON
+| CONTROL checks           | HASH   | own <ip>              | that server's custom checks
 | CONTROL intent           | HASH   | rules                 | the declared intent (settings/intent/schema.ts)
 | CONTROL labels           | HASH   | revision text         | the nodes' labels (settings/labels/schema.ts)
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
 | CONTROL probes           | HASH   | <host>                | its assignment (agent/definitions/probe-assignment.ts)
-| CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
 | CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"
 | CONTROL server-agents    | HASH   | <fingerprint>         | "<ip> <its agent's SHA-1> <its token's SHA-1>"
 | CONTROL server-hosts     | HASH   | <host>                | a server's agent: "<ip> <fingerprint> <SHA-1>"
-| CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
+| CONTROL enrollment-tokens | HASH  | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
 ]]
 local DATA = '@PREFIX@d:'
 local CONTROL = '@PREFIX@c:'

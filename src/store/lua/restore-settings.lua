@@ -1,7 +1,7 @@
 -- What a restore (restore.lua) does with the settings.
 
--- The key, field and rule of each item in settings/framework/restore-rules.ts. A scalar setting also has the
--- value of a new cluster, which is empty for none.
+-- The key and rule of each item in settings/framework/restore-rules.ts. A scalar setting also has its field,
+-- its default, and the value of a new cluster, which is empty for none.
 local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
 
 -- Returns the rules of whole keys. The agents' data has none, and neither has a key of a later release.
@@ -17,15 +17,9 @@ local function restore_scalar(item, replaces)
   local key, mark = '@PREFIX@' .. item.key, item.field .. '-chosen'
   local saved, current = call('HGET', STAGED .. item.key, item.field), call('HGET', key, item.field)
   if not saved or saved == (current or item.default) then return end
-  local is_chosen = call('HEXISTS', key, mark) == 1 or not item.is_marked and current and current ~= item.initial
-  if replaces or not is_chosen then call('HSET', key, item.field, saved) end
-  if replaces then call('HSET', key, mark, '1') end
-end
-
-local function restore_field(item, replaces)
-  local key, saved = '@PREFIX@' .. item.key, call('HGET', STAGED .. item.key, item.field)
-  if replaces then call('HDEL', key, item.field) end
-  if saved then call('HSETNX', key, item.field, saved) end
+  if not replaces and call('HEXISTS', key, mark) == 1 then return end
+  call('HSET', key, item.field, saved)
+  if replaces or call('HEXISTS', STAGED .. item.key, mark) == 1 then call('HSET', key, mark, '1') end
 end
 
 -- The replacement is a new version, even if it is empty: otherwise each server would publish its netq.yml
@@ -44,17 +38,13 @@ local function replace_notifier_settings()
   end
 end
 
--- Applies the settings that are fields. If `replaces`, it also makes room for those that are keys.
+-- Applies the scalar settings. If `replaces`, it also makes room for those that are keys.
 local function prepare_settings(replaces)
-  -- Release 0.3.0 stages only this scalar setting, and only if it is on.
-  call('HSETNX', STAGED .. 'c:cluster', 'alert-notifications', call('GETDEL', STAGED .. 'c:alert-notifications') or 'off')
   if replaces then replace_notifier_settings() end
   for _, item in ipairs(RESTORE_ITEMS) do
     if item.rule == 'adopt' then
-      if item.initial then
+      if item.field then
         restore_scalar(item, replaces)
-      elseif item.field then
-        restore_field(item, replaces)
       elseif replaces then
         call('UNLINK', '@PREFIX@' .. item.key)
       end
@@ -67,7 +57,7 @@ end
 local function discard_drill(id)
   local cluster = CONTROL .. 'cluster'
   for _, item in ipairs(RESTORE_ITEMS) do
-    if item.rule == 'adopt' and item.initial then
+    if item.rule == 'adopt' and item.field then
       local key = '@PREFIX@' .. item.key
       call('HDEL', key, item.field, item.field .. '-chosen')
       if item.initial ~= '' then call('HSET', key, item.field, item.initial) end

@@ -131,6 +131,13 @@ local function merge_staged_audit()
   end
 end
 
+-- Removes the limit audit-days from the current or the staged control keys, and returns it if it was set.
+local function take_audit_days(control)
+  local days = call('HGET', control .. 'limits', 'audit-days')
+  call('HDEL', control .. 'limits', 'audit-days')
+  return days
+end
+
 -- Replaces the agents' data and the servers' observations with the staged keys, and treats every other key by
 -- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill
 -- begins in the same call that brings its settings, so nothing can act on them first.
@@ -142,7 +149,9 @@ local function swap(id, name)
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
   local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
   local rules = index_rules()
-  local saved_audit_days = call('HGET', STAGED .. 'c:audit-state', 'min-days') or read_history_days(STAGED .. 'c:')
+  -- No restore lowers audit-days, so it is held back while the other limits are adopted or replaced.
+  local own_audit_days = take_audit_days(CONTROL)
+  local saved_audit_days = take_audit_days(STAGED .. 'c:') or read_history_days(STAGED .. 'c:')
   local audit_days = max(read_history_days(CONTROL), tonumber(saved_audit_days))
   prepare_devices(mode ~= 'data')
   reset_usage()
@@ -163,12 +172,12 @@ local function swap(id, name)
     target = '@PREFIX@' .. target
     if is_dropped or call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end
   end
+  if own_audit_days then call('HSET', CONTROL .. 'limits', 'audit-days', own_audit_days) end
   keep_audit_days(audit_days)
   if mode == 'drill' then
     call('HSET', cluster, 'drill', '1')
     call('UNLINK', DATA .. 'assignments')
   end
-  migrate_hostnames()
   for _, host in ipairs(hosts) do call('HDEL', OWNERS, host) end
   for i = 1, #owners, 2 do call('HSET', OWNERS, owners[i], owners[i + 1]) end
   reconcile_revocations()

@@ -7,11 +7,11 @@ local DEFAULT_MAX_RECORDS = 100
 -- netq_token <hash> add name field record [max-records]
 -- netq_token <hash> del name
 -- Adds or deletes a named JSON record in a setting's hash (settings/framework/registry.ts) or in
--- enrolment-tokens. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
+-- enrollment-tokens. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
 -- FULL or UNKNOWN (no such name).
 -- netq_token <hash> replace name record previous
 -- Replaces a record if its text is still `previous`, which is empty for none. Returns OK, or otherwise TAKEN.
--- netq_token checks|intent set field text
+-- netq_token blueprint|checks|intent set field text
 -- Replaces the blueprint, a server's custom checks or the intent. Empty text deletes the field.
 local function edit_setting(_, args)
   local hash, action, name = CONTROL .. args[1], args[2], args[3]

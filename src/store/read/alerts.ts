@@ -7,10 +7,9 @@ import {
   type StoredAlert,
   withAcknowledgment,
 } from '../../detect/definitions/alerts/alert.ts'
-import { upgradeCondition } from '../../detect/definitions/alerts/earlier-releases.ts'
 import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { scanHash } from '../client/paging.ts'
+import { scanControlHash } from '../migrations/read.ts'
 import { readScalarSetting } from '../settings/scalar.ts'
 
 /** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
@@ -62,13 +61,13 @@ export async function scanObserved(
 
 /** Reads the conditions of the checks that have not cleared. An alert's row lists only the first ones. */
 export async function readCheckMembers(
-  { redis, keys }: StoreHandle,
+  store: StoreHandle,
   selection: 'all' | 'accepted',
 ): Promise<AlertMember[]> {
   const members: AlertMember[] = []
-  for await (const [, text] of scanHash(redis, keys.alertConditions)) {
+  for await (const [, text] of scanControlHash(store, 'alert-conditions')) {
     // An outage has thousands, which need not be parsed for every check.
-    if (selection === 'all' || text.includes('"acceptedIn"')) members.push(parseAlertMember(text))
+    if (selection === 'all' || text.includes('"isAccepted"')) members.push(JSON.parse(text) as AlertMember)
   }
   return members.filter(({ condition, clearedAt }) => condition.source === 'check' && clearedAt === undefined)
 }
@@ -82,15 +81,4 @@ export async function readAlertingStatus({ redis, keys }: StoreHandle): Promise<
 /** Returns true if the integrations get alerts in place of the events that alerts cover. */
 export async function readAlertNotifications(store: StoreHandle): Promise<boolean> {
   return (await readScalarSetting(store, alertNotificationsSetting)) === 'on'
-}
-
-/** Release 0.2.0 would add new conditions to the resolved alert of an accepted one, and never notify them. */
-export function formatAlertMember({ isAccepted, ...member }: AlertMember): string {
-  return JSON.stringify(isAccepted ? { ...member, alertId: '', acceptedIn: member.alertId } : member)
-}
-
-export function parseAlertMember(text: string): AlertMember {
-  const { acceptedIn, ...stored } = JSON.parse(text) as AlertMember & { readonly acceptedIn?: string }
-  const member = { ...stored, condition: upgradeCondition(stored.condition) }
-  return acceptedIn && member.alertId === '' ? { ...member, alertId: acceptedIn, isAccepted: true } : member
 }

@@ -6,6 +6,7 @@ import {
 import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import { type LimitOverrides, resolveLimits } from '../../settings/limits/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { readControlHash } from '../migrations/read.ts'
 
 const PAGE_ENTRIES = 1000
 /** Stream IDs have the master's time, and entries that of their own server, whose clock may be ahead. */
@@ -38,11 +39,9 @@ export async function readAuditState({ redis, keys }: StoreHandle): Promise<Audi
 }
 
 /** Reads the limits that are set, with `audit-days`. Until that one is stored, it equals `past-days`. */
-export async function readLimitsWithAuditDays({ redis, keys }: StoreHandle): Promise<LimitOverrides> {
-  // In this order, a history that is shortened in between is read with the minimum that this stored.
-  const overrides = await redis.hgetall(keys.limits)
-  const minDays = await redis.hget(keys.auditState, 'min-days')
-  return { ...overrides, 'audit-days': minDays ?? String(resolveLimits(overrides)['past-days']) }
+export async function readLimitsWithAuditDays(store: StoreHandle): Promise<LimitOverrides> {
+  const overrides = await readControlHash(store, 'limits')
+  return { 'audit-days': String(resolveLimits(overrides)['past-days']), ...overrides }
 }
 
 export interface StoredAuditEntry {

@@ -1,4 +1,5 @@
-import { OUTAGE_SERIES, type OutageState, parseOutageRows } from '../../detect/definitions/outages/outage.ts'
+import { OUTAGE_SERIES, type OutageState } from '../../detect/definitions/outages/outage.ts'
+import { parseOutageRows } from '../../detect/definitions/outages/outage-rows.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readAlertingStatus, scanObserved } from './alerts.ts'
 

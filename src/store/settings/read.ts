@@ -14,26 +14,27 @@ import {
   withBuiltinValidations,
 } from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { readControlField, readControlHash } from '../migrations/read.ts'
 import { formatClusterField } from '../read/alerts.ts'
 import { readScalarSetting } from './scalar.ts'
 
 /** Reads all stored records of a named setting, in the setting's order. */
 export async function readNamedRecords<T extends NamedSettingRecord>(
-  { redis, keys }: StoreHandle,
+  store: StoreHandle,
   setting: SettingStorage<T>,
 ): Promise<T[]> {
-  const texts = await redis.hvals(keys.namedSetting(setting))
+  const texts = Object.values(await readControlHash(store, setting.key))
   return texts.map((text) => JSON.parse(text) as T).sort(setting.compare)
 }
 
 /** Reads one record by its name or, for an API token, by its digest. */
 export async function readNamedRecord<T extends NamedSettingRecord>(
-  { redis, keys }: StoreHandle,
+  store: StoreHandle,
   setting: SettingStorage<T>,
   field: string,
 ): Promise<T | undefined> {
-  const text = await redis.hget(keys.namedSetting(setting), field)
-  return text === null ? undefined : (JSON.parse(text) as T)
+  const text = await readControlField(store, setting.key, field)
+  return text === undefined ? undefined : (JSON.parse(text) as T)
 }
 
 /** Returns the field of the `observed` hash that holds a validation's latest result. */
@@ -69,19 +70,20 @@ export async function readIntegrationNames({ redis, keys }: StoreHandle): Promis
 export async function readEnrollmentSettings(store: StoreHandle) {
   const [choice, tokens] = await Promise.all([
     readScalarSetting(store, enrollmentSetting),
-    store.redis.hvals(store.keys.enrolmentTokens),
+    readControlHash(store, 'enrollment-tokens'),
   ])
-  return { choice, tokens: tokens.map((text) => JSON.parse(text) as EnrollmentToken) }
+  return { choice, tokens: Object.values(tokens).map((text) => JSON.parse(text) as EnrollmentToken) }
 }
 
-/** Fields of the `checks` hash: one for the blueprint, and one for each server's custom checks. */
-export const BLUEPRINT_FIELD = 'blueprint'
+/** The only field of the `blueprint` hash. */
+export const BLUEPRINT_FIELD = 'cables'
+/** Returns a server's field of the `checks` hash. */
 export const formatCustomChecksField = (server: string) => `own ${server}`
 
 /** Reads the expected cabling. Resolves to undefined if no blueprint is configured. */
-export async function readBlueprint({ redis, keys }: StoreHandle): Promise<ExpectedCable[] | undefined> {
-  const text = await redis.hget(keys.checks, BLUEPRINT_FIELD)
-  return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
+export async function readBlueprint(store: StoreHandle): Promise<ExpectedCable[] | undefined> {
+  const text = await readControlField(store, 'blueprint', BLUEPRINT_FIELD)
+  return text === undefined ? undefined : (JSON.parse(text) as ExpectedCable[])
 }
 
 /** Reads the rules of the declared intent, in the order of their file. */
@@ -102,16 +104,16 @@ export async function readDeclaredRules(store: StoreHandle): Promise<IntentRule[
  * Reads the custom checks of all current members. Identical checks are merged. If different checks share a
  * name, the later ones get their server's address appended.
  */
-export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<CustomCheck[]> {
+export async function readCustomChecks(store: StoreHandle): Promise<CustomCheck[]> {
   const [fields, serverList] = await Promise.all([
-    redis.hgetall(keys.checks),
-    redis.hget(keys.cluster, 'servers'),
+    readControlHash(store, 'checks'),
+    store.redis.hget(store.keys.cluster, 'servers'),
   ])
   const servers = serverList?.split(' ') ?? []
   const checks = new Map<string, CustomCheck>()
   for (const [name, text] of Object.entries(fields).sort()) {
     const server = name.slice(formatCustomChecksField('').length)
-    if (name === BLUEPRINT_FIELD || (servers.length > 1 && !servers.includes(server))) continue
+    if (servers.length > 1 && !servers.includes(server)) continue
     for (const check of JSON.parse(text) as CustomCheck[]) {
       const existing = checks.get(check.name)
       if (JSON.stringify(existing) === JSON.stringify(check)) continue

@@ -2,14 +2,20 @@ import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
 import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readAccessSetting } from '../../settings/read-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { readControlField } from '../migrations/read.ts'
 
 /** Reads a scalar setting from the local replica. */
 export async function readScalarSetting<V extends string>(
-  { redis, keys }: StoreHandle,
+  store: StoreHandle,
   setting: ScalarSetting<V>,
 ): Promise<V> {
-  const stored = (await redis.hget(keys[setting.wire.hash], setting.wire.field)) ?? setting.default
+  const stored = (await readControlField(store, 'cluster', setting.name)) ?? setting.default
   return setting.values.find((value) => value === stored) ?? setting.fallback ?? setting.default
+}
+
+/** True if an operator has set the value, here or in the cluster whose backup it came from. */
+export async function isScalarChosen(store: StoreHandle, { name }: ScalarSetting): Promise<boolean> {
+  return (await readControlField(store, 'cluster', `${name}-chosen`)) !== undefined
 }
 
 /**

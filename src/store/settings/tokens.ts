@@ -10,13 +10,7 @@ export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('
 /** The servers store only this digest. A random 256-bit token needs neither a salt nor a slow hash. */
 export const hashApiToken = (token: string) => createHash('sha256').update(token).digest('hex')
 
-/**
- * Returns the hash field of a new token. Release 0.1.0 would ignore a scope or an expiry, so a restricted
- * token is stored where that release does not find it.
- */
-export const toApiTokenField = (text: string, token: ApiToken): string =>
-  isRestrictedToken(token) ? hashRestrictedToken(text) : hashApiToken(text)
-
+/** Releases 0.2.0 to 0.5.0 stored a token with a scope or an expiry here. A digest cannot be migrated. */
 const hashRestrictedToken = (text: string) => hashApiToken(`restricted ${text}`)
 
 /** A Redis function verifies enrollment tokens, and SHA-1 is the only hash available to it. */
@@ -30,6 +24,6 @@ export async function readApiToken(store: StoreHandle, token: string): Promise<A
     readNamedRecord(store, apiTokenSetting, hashApiToken(token)),
     readNamedRecord(store, apiTokenSetting, hashRestrictedToken(token)),
   ])
-  // A master of release 0.1.0 drops the restrictions from a record that it stores.
+  // A master of release 0.1.0 stored such a token without its restrictions, which must not grant everything.
   return restricted && isRestrictedToken(restricted) ? restricted : unrestricted
 }

@@ -6,38 +6,32 @@ import { acknowledgmentOutcomeSchema } from '../../detect/definitions/alerts/ack
 import { MAX_CREDENTIALS } from '../../settings/devices/credential.ts'
 import { deviceEditResultSchema } from '../../settings/devices/peer-routes.ts'
 import { MAX_DEVICES } from '../../settings/devices/schema.ts'
-import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
-import type { NamedSettingRecord, SettingEditOutcome } from '../../settings/framework/named-setting.ts'
+import type { SettingEditOutcome } from '../../settings/framework/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
-import { decodeScalarValue, type ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import { SCALAR_SETTINGS, type ScalarSettingName } from '../../settings/framework/scalar-settings.ts'
+import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../../settings/framework/setting-writes.ts'
-import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
+import { toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'
 
 type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingEditOutcome>
 
 interface SettingWriter<K extends SettingKind> {
-  /** Returns the word of the `netq show` command that displays the edit's effect. */
-  noun(edit: SettingEdit<K>): string
-  /** The words before the noun, if they are not `netq show`. */
-  readonly showPrefix?: string
+  /** Returns the command that displays the edit's effect. */
+  showCommand(edit: SettingEdit<K>): string
   write(call: FunctionCaller, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
 }
 
-/** Returns undefined for an edit of the check inputs, which shares the peer call of the named settings. */
-const findSetting = (edit: NamedSettingEdit) =>
-  STORED_SETTINGS.find(({ peer }) => [peer.add, peer.replace, peer.delete].includes(edit.do))
+const findNamedSetting = (edit: NamedSettingEdit) => STORED_SETTINGS.find(({ key }) => key === edit.key)!
+const findScalarSetting = (edit: SettingEdit<'scalar'>) =>
+  SCALAR_SETTINGS.find(({ name }) => name === edit.name)!
 
 function toNamedEditArguments(edit: NamedSettingEdit): (string | number)[] {
-  const setting = findSetting(edit)
-  if (!setting) return ['checks', 'set', edit.name!, edit.text as string]
-  const { key, peer, maxRecords } = setting
-  if (edit.do === peer.delete) return [key, 'del', edit.name!]
-  const record = edit[peer.property] as NamedSettingRecord
-  if (edit.do === peer.replace) return [key, 'replace', record.name, JSON.stringify(record), edit.previous!]
-  return [key, 'add', record.name, edit.digest ?? record.name, JSON.stringify(record), maxRecords]
+  if (edit.do === 'del') return [edit.name]
+  const { name } = edit.record
+  const text = JSON.stringify(edit.record)
+  if (edit.do === 'replace') return [name, text, edit.previous]
+  return [name, edit.digest ?? name, text, findNamedSetting(edit).maxRecords]
 }
 
 const toAuditArguments = ({ sender, sequence, category, text }: SpooledAuditEntry) => [
@@ -58,23 +52,36 @@ function toDeviceEditCall(edit: SettingEdit<'devices'>): Parameters<FunctionCall
   return [edit.do === 'del-device' ? 'netq_del_device' : 'netq_del_credential', edit.name]
 }
 
-type Writers<Kinds extends SettingKind> = { readonly [K in Kinds]: SettingWriter<K> }
-
-const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> = {
+const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
+  scalar: {
+    showCommand(edit) {
+      const { name, commands } = findScalarSetting(edit)
+      // The one setting without `set` and `show` is the notifier's.
+      return 'set' in commands ? `netq ${commands.showUsage ?? `show ${name}`}` : 'netq show channels'
+    },
+    write: (call, edit) => call(findScalarSetting(edit).redisFunction, edit.value).then(() => ({})),
+  },
   named: {
-    noun: (edit) => findSetting(edit)?.noun ?? 'checks',
-    write: async (call, edit) => ({ outcome: await call('netq_token', ...toNamedEditArguments(edit)) }),
+    showCommand(edit) {
+      const { showCommand, noun } = findNamedSetting(edit)
+      return showCommand ?? `netq show ${noun}`
+    },
+    write: async (call, edit) => ({
+      outcome: await call('netq_token', edit.key, edit.do, ...toNamedEditArguments(edit)),
+    }),
+  },
+  checkInput: {
+    showCommand: ({ hash }) => `netq show ${hash}`,
+    write: (call, { hash, field, text }) => call('netq_token', hash, 'set', field, text).then(() => ({})),
   },
   intent: {
-    noun: () => 'intent',
+    showCommand: () => 'netq show intent',
     write: (call, { text }) => call('netq_token', 'intent', 'set', 'rules', text).then(() => ({})),
   },
   enrollment: {
-    noun: () => 'enrollment',
+    showCommand: () => 'netq show enrollment',
     async write(call, edit) {
       const changed: string[] = []
-      if (edit.do === 'choose')
-        return { outcome: await call(enrollmentSetting.wire.redisFunction, edit.choice), changed }
       if (edit.do === 'accept') {
         for (const { host, digest } of edit.agents)
           if ((await call('netq_accept', host, digest)) !== 'OK') changed.push(host)
@@ -82,43 +89,37 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
       }
       const args =
         edit.do === 'add' ? [edit.token.name, edit.digest, JSON.stringify(edit.token)] : [edit.name]
-      return { outcome: await call('netq_token', 'enrolment-tokens', edit.do, ...args), changed }
+      return { outcome: await call('netq_token', 'enrollment-tokens', edit.do, ...args), changed }
     },
   },
-  logins: { noun: () => 'store-access', write: writeLoginEdit },
+  logins: { showCommand: () => 'netq show store-access', write: writeLoginEdit },
   labels: {
-    noun: () => 'labels',
+    showCommand: () => 'netq show labels',
     write: async (call, edit) => ({
       outcome: await call('netq_labels', edit.previous, edit.revision, edit.text),
     }),
   },
   devices: {
-    noun: (edit) => (edit.do === 'put-device' || edit.do === 'del-device' ? 'devices' : 'credentials'),
+    showCommand: (edit) => `netq show ${edit.do.endsWith('-device') ? 'devices' : 'credentials'}`,
     async write(call, edit) {
       const [outcome, ...others] = (await call(...toDeviceEditCall(edit))) as unknown as string[]
       return deviceEditResultSchema.parse({ outcome, others })
     },
   },
   configuration: {
-    noun: () => 'export',
-    showPrefix: 'netq',
+    showCommand: () => 'netq export',
     write: async (call, edit) => ({ outcome: await call('netq_configure', JSON.stringify(edit)) }),
   },
   limit: {
-    noun: () => 'limits',
-    async write(call, edit) {
-      if (edit.name === 'audit-days')
-        await call('netq_audit_state', 'min-days', edit.amount ?? LIMIT_DEFINITIONS[edit.name].amount)
-      else await call('netq_limit', toLimitHashField(edit), edit.amount ?? '')
-      return {}
-    },
+    showCommand: () => 'netq show limits',
+    write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
   },
   tokenUse: {
-    noun: () => 'api-token',
+    showCommand: () => 'netq show api-token',
     write: (call, { uses }) => call('netq_token_use', JSON.stringify(uses)).then(() => ({})),
   },
   audit: {
-    noun: () => 'audit-syslog',
+    showCommand: () => 'netq show audit-syslog',
     async write(call, edit) {
       if (edit.do === 'forward')
         await call(
@@ -133,28 +134,13 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
     },
   },
   alertAcknowledgment: {
-    noun: () => 'alerts',
+    showCommand: () => 'netq show alerts',
     async write(call, { id, acknowledgment }) {
       const outcome = await call('netq_acknowledge', id, acknowledgment ? JSON.stringify(acknowledgment) : '')
       return { outcome: acknowledgmentOutcomeSchema.parse(outcome) }
     },
   },
 }
-
-function toScalarWriter({ name, commands, values, wire }: ScalarSetting): SettingWriter<SettingKind> {
-  return {
-    // The one setting without `set` and `show` is the notifier's.
-    noun: () => ('set' in commands ? name : 'channels'),
-    ...('set' in commands && commands.showUsage && { showPrefix: 'netq config ts show' }),
-    write: (call, edit) =>
-      call(wire.redisFunction, decodeScalarValue(values, wire.toPeerRequest, edit)!).then(() => ({})),
-  }
-}
-
-const WRITERS = {
-  ...Object.fromEntries(SCALAR_SETTINGS.map((setting) => [setting.name, toScalarWriter(setting)])),
-  ...writers,
-} as Writers<SettingKind>
 
 /** A new master has the library of its predecessor until its control loop replaces it. */
 export function explainMissingFunction(error: Error): never {
@@ -174,14 +160,12 @@ export async function applySettingEdit<K extends SettingKind>(
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
-  const { noun, write, showPrefix = 'netq show' } = WRITERS[kind]
+  const { showCommand, write } = WRITERS[kind]
   const call: FunctionCaller = (name, ...args) =>
     redis.call('FCALL', name, 0, ...args).catch(explainMissingFunction) as Promise<SettingEditOutcome>
   const result = await write(call, edit)
   if (isRefusal(result) || (await waitForReplicaAck(redis, clusterSize))) return result
-  const setting = kind === 'named' ? findSetting(edit as NamedSettingEdit) : undefined
-  const showCommand = setting?.showCommand ?? `${showPrefix} ${noun(edit)}`
   throw new Error(
-    `no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: ${showCommand}`,
+    `no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: ${showCommand(edit)}`,
   )
 }

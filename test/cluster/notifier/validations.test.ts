@@ -108,8 +108,8 @@ test('a scheduled check survives a failover and notifies once on failure and onc
 
   const [master] = cluster.servers
   const { prefix } = readSecrets(master!.paths)!
-  const { namedSetting, log } = buildStoreKeys(prefix)
-  const validations = namedSetting({ key: 'validations' })
+  const { control, log } = buildStoreKeys(prefix)
+  const validations = control('validations')
   await callAsAdmin(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
   expect(await shows('ts02', 'passed')).toMatchObject({
     judged: 1,

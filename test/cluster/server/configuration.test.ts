@@ -100,10 +100,8 @@ it('writes through REST only with the new scope, and audits it without secrets',
 
   expect((await send('PUT', '/limits/history-days', '1')).body).toContain('shortens the history')
   expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +60 /m)
-  const { limits, auditLimit } = JSON.parse((await netq('ts01', 'show limits json')).out)
-  expect(auditLimit).toMatchObject({ name: 'audit-days', amount: 60 })
-  expect(limits).not.toContainEqual(auditLimit)
-  expect((await netq('ts02', 'set limit audit-days 7')).out).toContain('audit-days to 7')
+  const { limits } = JSON.parse((await netq('ts01', 'show limits json')).out)
+  expect(limits).toContainEqual(expect.objectContaining({ name: 'audit-days', amount: 60 }))
   expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +7 /m)
 
   const device = 'devices: {x: {address: 127.0.0.1, port: 16103, credential: own}}'

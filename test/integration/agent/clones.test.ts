@@ -119,9 +119,9 @@ test('does not reserve a default hostname for any agent', async () => {
 
 test('enrolls a node that has a default hostname with its token', async () => {
   const keys = buildStoreKeys(store.secrets.prefix)
-  await store.admin.hset(keys.enrolment, 'choice', 'token')
-  onTestFinished(() => store.admin.del(keys.enrolment))
-  await store.admin.hset(keys.enrolmentTokens, hashEnrollmentToken('enrol_x'), '{}')
+  await store.admin.hset(keys.cluster, 'enrollment', 'token')
+  onTestFinished(() => store.admin.hdel(keys.cluster, 'enrollment'))
+  await store.admin.hset(keys.control('enrollment-tokens'), hashEnrollmentToken('enrol_x'), '{}')
   const paths = resolvePaths(createTempDir())
   mkdirSync(dirname(paths.agentToken), { recursive: true })
   writeFileSync(paths.agentToken, 'enrol_x\n')

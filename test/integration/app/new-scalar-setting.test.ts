@@ -10,7 +10,6 @@ import { createChildProcessSupervisor } from '../../../src/base/platform/daemon/
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
 import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
-import { createPeerServer as createOlderPeerServer } from '../../../src/cluster/peers/server.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { connectAsAdmin } from '../../../src/store/client/admin-connection.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -119,9 +118,9 @@ it('one declaration gives a setting its commands, routes, access rule, audit ent
     )
 })
 
-it('a master that knows the setting accepts it from a peer, and an older one is named', async () => {
+it('the master accepts the setting from a peer', async () => {
   const order = freshAddresses()
-  const [self, master, olderMaster] = order
+  const [self, master] = order
   const loadServer = (ip: string) => {
     const own = resolvePaths(join(paths.root, ip))
     const state = new ClusterState(own)
@@ -129,21 +128,15 @@ it('a master that knows the setting accepts it from a peer, and an older one is 
     return [loadOrCreateTlsIdentity(own), state] as const
   }
   const writeSetting = vi.fn(async () => ({}))
-  for (const [host, create] of [
-    [master, product.createPeerServer],
-    [olderMaster, createOlderPeerServer],
-  ] as const) {
-    const server = create(...loadServer(host), { log, candidates: () => [], writeSetting } as never)
-    onTestFinished(() => server.close())
-    await server.listen({ host, port: PEER_PORT })
-  }
+  const handlers = { log, candidates: () => [], writeSetting }
+  const server = product.createPeerServer(...loadServer(master), handlers as never)
+  onTestFinished(() => server.close())
+  await server.listen({ host: master, port: PEER_PORT })
   const client = new product.PeerClient(...loadServer(self), self, () => [])
   onTestFinished(() => client.close())
 
-  await client.writeSetting(master, 'night-mode', { mode: 'dark' })
-  await expect(client.writeSetting(master, 'night-mode', { mode: 'bright' })).rejects.toThrow()
-  await expect(client.writeSetting(olderMaster, 'night-mode', { mode: 'off' })).rejects.toThrow(
-    `${olderMaster} runs an older version of netq: upgrade it first`,
-  )
-  expect(writeSetting.mock.calls).toEqual([['night-mode', { mode: 'dark' }]])
+  const edit = { name: 'night-mode', value: 'dark' }
+  await client.writeSetting(master, 'scalar', edit)
+  await expect(client.writeSetting(master, 'scalar', { ...edit, value: 'bright' })).rejects.toThrow()
+  expect(writeSetting.mock.calls).toEqual([['scalar', edit]])
 })

@@ -77,7 +77,7 @@ beforeAll(async () => {
   await admin.hset(keys.owners, '* ~*', 'a'.repeat(40))
   await admin.hset(keys.logins, '* ~*', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
   await admin.hset(keys.logins, 'secretless', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
-  await call('netq_enrolment', 'approve')
+  await call('netq_enrollment', 'approve')
   await call('netq_store_access', 'enrolled')
 })
 afterAll(() => store.stop())
@@ -147,7 +147,7 @@ test.each(['leaf1', 'log'])(
       ['SADD', keys.hosts, 'new'],
       ['DEL', keys.log],
       ['XRANGE', keys.log, '-', '+'],
-      ['HGET', keys.enrolmentTokens, 'a'],
+      ['HGET', keys.control('enrollment-tokens'), 'a'],
       ['FCALL', 'netq_login', '0'],
     ] as const
     for (const [name, ...args] of attempts)
@@ -205,8 +205,8 @@ test('a host is renamed although its agent rotates its secret at the same time',
   const secret = toSecret('before')
   const nextSecret = toSecret('next')
   await enroll('before')
-  await call('netq_enrolment', 'open')
-  onTestFinished(async () => void (await call('netq_enrolment', 'approve')))
+  await call('netq_enrollment', 'open')
+  onTestFinished(async () => void (await call('netq_enrollment', 'approve')))
   const ask = () => askForLogin('after', 'a', secret, 'before', nextSecret)
   expect(await ask()).toEqual({ refusal: expect.stringMatching(/^RENAMING/) })
   expect(await call('netq_rename', 'before', 'after', '', '', '', '')).toBe('OK')

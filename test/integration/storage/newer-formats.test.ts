@@ -38,8 +38,8 @@ import {
 } from '../../support/format-fixtures.ts'
 import { startStore } from '../../support/redis.ts'
 
-const formatErrorFor = (path: string) =>
-  `${path} has format version 2, and this release of netq reads up to version 1. Nothing was changed`
+const formatErrorFor = (path: string, newest = 1) =>
+  `${path} has format version ${newest + 1}, and this release of netq reads up to version ${newest}. Nothing was changed`
 
 function writeNewer(path: string): void {
   writeWithParents(
@@ -151,10 +151,10 @@ test('a newer store is not reported to the control loop, queried, or copied into
       { paths: store.paths, redis: async () => admin } as never,
       secrets.prefix,
     )
-  await admin.hset(keys.cluster, 'format', '1')
-  expect(await report()).toMatchObject({ redis: { role: 'master' } })
   await admin.hset(keys.cluster, 'format', '2')
-  const expectedError = formatErrorFor('the store')
+  expect(await report()).toMatchObject({ redis: { role: 'master' } })
+  await admin.hset(keys.cluster, 'format', '3')
+  const expectedError = formatErrorFor('the store', 2)
   expect(await report()).toEqual({ redisProblem: expect.stringContaining(expectedError) })
   await expect((await store.reader()).health()).rejects.toThrow(expectedError)
   const file = new HistoryDb(':memory:')

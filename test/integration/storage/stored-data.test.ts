@@ -40,6 +40,7 @@ import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { findNewestHistoryBackup, listStagedBackupFiles } from '../../../src/store/history-backup-layout.ts'
+import { migrateStore } from '../../../src/store/migrations/migrate-store.ts'
 import {
   createLog,
   createRoot,
@@ -111,6 +112,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     const redis = await scratch.load(backup)
     const { prefix, appliedByHost } = await readBackupSummary(redis, backup)
     expect(Object.fromEntries(appliedByHost)).toEqual(captured.marks)
+    await migrateStore(redis, prefix)
     const keys = buildStoreKeys(prefix)
     const entries = await readLog(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {
@@ -287,8 +289,12 @@ const declared = Object.entries(FORMAT_VERSIONS).flatMap(([format, newest]) =>
   Array.from({ length: newest }, (_, index) => `${format} ${index + 1}`),
 )
 
-test('every declared format version has a fixture, and every fixture a declared version', () => {
-  expect(new Set(fixtures.map(({ format, version }) => `${format} ${version}`))).toEqual(new Set(declared))
+/** These can still change, and a fixture cannot. The release that has them records them. */
+const UNRELEASED_FORMATS = ['store 2']
+
+test('every released format version has a fixture, and every fixture a declared version', () => {
+  const recorded = fixtures.map(({ format, version }) => `${format} ${version}`)
+  expect(new Set([...recorded, ...UNRELEASED_FORMATS])).toEqual(new Set(declared))
 })
 
 test('docs/development/storage-formats.md lists every format with its version', () => {

@@ -255,7 +255,7 @@ test('a loss that a timer revealed begins with its cause, and is found while the
 
 test('the record is not complete while a path is unverified', async () => {
   const nodes = toNodeList(['leaf01', 'leaf03'])
-  recent.gaps.set('a', { start: NOW - 60_000, reason: 'no-data', isUnverified: true, nodes })
+  recent.gaps.set('a', { start: NOW - 60_000, reason: 'unverified', nodes })
   const range = between('1h', 'now')
   expect((await queryJson(range)).unknown).toMatchObject([{ code: 'unverified', hostnames: nodes.names }])
   expect((await query(range, { hostname: 'leaf03' })).body).not.toContain('complete')
@@ -278,6 +278,7 @@ test('an address selects the outages of its host, its prefixes and its node', as
 test('an outage keeps its exact end when other paths were unverified meanwhile', async () => {
   addOutage('both01', START, START + 60_000)
   const gap = { start: START, end: START + 60_000, reason: 'no-data', nodes: toNodeList(['leaf02']) }
+  // As release 0.5.0 has left it in the history.
   archive('outage-gap a', { ...gap, isUnverified: true }, gap.end)
   expect((await queryJson()).outages).toMatchObject([{ endUncertaintySeconds: 1 }])
 })

@@ -246,29 +246,29 @@ function createSampleStore(now: number): object {
   const hashes: Record<string, Record<string, string>> = {
     [keys.cluster]: { id: 'c' },
     [keys.roles]: { [A]: `master ${now}` },
-    [keys.namedSetting({ key: 'tokens' })]: named('dashboard'),
-    [keys.namedSetting({ key: 'recipients' })]: named('vault', { recipient: 'age1' }),
-    [keys.namedSetting({ key: 'sso' })]: named('oidc', {
+    [keys.control('tokens')]: named('dashboard'),
+    [keys.control('recipients')]: named('vault', { recipient: 'age1' }),
+    [keys.control('sso')]: named('oidc', {
       ...{ issuer: 'https://login.example.net', clientId: 'netq', scopes: ['openid'], urls: [] },
       ...{ groupsClaim: 'groups', nameClaim: 'email', lifetimeMs: SAMPLE_DURATION_MS },
       ...{ administrators: ['a'], operators: ['b'], readers: ['c'] },
     }),
-    [keys.enrolmentTokens]: named('rack7'),
-    [keys.namedSetting({ key: 'sites' })]: named('paris', {
+    [keys.control('enrollment-tokens')]: named('rack7'),
+    [keys.control('sites')]: named('paris', {
       access: { servers: [{ address: D, fingerprint: '0A:1B' }] },
     }),
-    [keys.namedSetting({ key: 'moments' })]: named('before', { time: now }),
-    [keys.namedSetting({ key: 'suppressions' })]: {
+    [keys.control('snapshots')]: named('before', { time: now }),
+    [keys.control('suppressions')]: {
       ...named('all', { check: 'bgp' }),
       ...named('one', { check: 'bgp', tests: '0', hostname: 'leaf01', about: 'swp1', until: now }),
     },
-    [keys.namedSetting({ key: 'validations' })]: named('peering', {
+    [keys.control('validations')]: named('peering', {
       check: 'bgp',
       every: SAMPLE_DURATION_MS,
       args: {},
     }),
+    [keys.blueprint]: { cables: JSON.stringify([['leaf01', 'swp51', 'spine01', 'swp1']]) },
     [keys.checks]: {
-      blueprint: JSON.stringify([['leaf01', 'swp51', 'spine01', 'swp1']]),
       [`own ${A}`]: JSON.stringify([
         { ...tableCheck, where: { type: ['swp'] }, must: { mtu: ['9216'] } },
         { name: 'sql', message: 'm', query: 'select hostname from link' },

@@ -23,7 +23,7 @@ it('each row of the key schema in prelude.lua is one line of four cells', () => 
 
 /** These have a row of their own. The row `CONTROL <setting>` stands for all later named settings. */
 const DESCRIBED_SETTING_KEYS = [
-  ...['tokens', 'recipients', 'sso', 'planned-changes', 'moments'],
+  ...['tokens', 'recipients', 'sso', 'planned-changes', 'snapshots'],
   ...['sites', 'suppressions', 'validations', 'thresholds'],
 ]
 const documented = rows.flatMap(([key]) => (key && key !== 'CONTROL <setting>' ? [toKeyStart(key)] : []))
@@ -33,12 +33,14 @@ it('the key schema lists exactly the keys that the code uses', () => {
   const inLua = [...lua.matchAll(/(DATA|CONTROL) \.\. '([\w:-]+)'/g)].map(([, area, name]) =>
     toKeyStart(`${area} ${name}`),
   )
-  const { namedSetting, staged: _, ...keys } = buildStoreKeys('')
+  const { control, staged: _, ...keys } = buildStoreKeys('')
   const inReaders = Object.values(keys).map((key) =>
     toKeyStart(typeof key === 'string' ? key : key('<', '<')),
   )
   const described = STORED_SETTINGS.filter(({ key }) => DESCRIBED_SETTING_KEYS.includes(key))
-  expect(new Set(documented)).toEqual(new Set([...inLua, ...inReaders, ...described.map(namedSetting)]))
+  expect(new Set(documented)).toEqual(
+    new Set([...inLua, ...inReaders, ...described.map(({ key }) => control(key))]),
+  )
 })
 
 it('no named setting takes a key that is in use', () => {
@@ -52,5 +54,5 @@ it('no scalar setting overwrites another field of the cluster hash', () => {
   const end = rows.findIndex(([key], index) => index > first && key)
   const fields = rows.slice(first, end).flatMap(([, , names]) => names!.split(' '))
   expect(fields).toContain('servers')
-  expect(SCALAR_SETTINGS.filter(({ wire }) => fields.includes(wire.field))).toEqual([])
+  expect(SCALAR_SETTINGS.filter(({ name }) => fields.includes(name))).toEqual([])
 })

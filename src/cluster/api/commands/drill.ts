@@ -64,8 +64,8 @@ async function listUses({ state, paths }: DrillDeps, store: StoreHandle): Promis
     'polled devices': await redis.exists(keys.devices),
     'notification channels': notifier['notifier-integrations']?.length,
     'a syslog server': notifier['netq-notifier']?.syslog_server ?? (await readAuditState(store)).syslog,
-    sites: await redis.exists(keys.namedSetting(siteSetting)),
-    'single sign-on': await redis.exists(keys.namedSetting(ssoSetting)),
+    sites: await redis.exists(keys.control(siteSetting.key)),
+    'single sign-on': await redis.exists(keys.control(ssoSetting.key)),
   }
   return Object.entries(uses).flatMap(([use, isPresent]) => (isPresent ? use : []))
 }

@@ -17,6 +17,7 @@ import { READ_ACCESS_MODES } from '../../../settings/read-access/modes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
+import { migrateStore } from '../../../store/migrations/migrate-store.ts'
 import { readEnrollmentSettings, readNamedRecords } from '../../../store/settings/read.ts'
 import { readReadAccess } from '../../../store/settings/scalar.ts'
 import { parseIdentityFile } from '../../backup/encryption.ts'
@@ -39,6 +40,7 @@ import {
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
+import { requireMigratedStore } from '../core/require-migrated-store.ts'
 import { requireDrillState } from './drill.ts'
 import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
@@ -84,6 +86,7 @@ export async function restoreBackup(
   try {
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
+    await migrateStore(backup, contents.prefix)
     for (const step of buildPlan(deps, contents, master)) emit(step)
     for (const step of await describeItems(deps, backup, contents, mode)) emit(step)
     for (const step of await compareSecuritySettings(deps, backup, contents)) emit(step)
@@ -125,6 +128,7 @@ export async function endDrill(deps: RestoreDeps, isConfirmed: boolean, emit: Em
 
 /** Returns the master's report. Throws ApiError if there is none, or a change or restore is in progress. */
 async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
+  await requireMigratedStore(deps)
   const poll = await pollForMaster(deps)
   if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
   const master = findWritableServer(poll)

@@ -3,11 +3,11 @@ import { type CommandResult, formatCommandResults } from '../../../base/messages
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { formatWarnings, queryWarnings } from '../../../base/messages/query-warnings.ts'
 import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../base/protocol/local-api.ts'
-import { SCALAR_SETTINGS } from '../../../settings/framework/scalar-settings.ts'
-import type {
-  SettingEdit,
-  SettingKind,
-  SettingWriteResult,
+import {
+  needsMigratedStore,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
 } from '../../../settings/framework/setting-writes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
@@ -15,6 +15,7 @@ import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
 import { applySettingEdit, isRefusal } from '../../../store/settings/write.ts'
 import { findWritableServer, pollForMaster } from './cluster-poll.ts'
 import type { AdminCommandDeps } from './deps.ts'
+import { requireMigratedStore } from './require-migrated-store.ts'
 
 // Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
 
@@ -42,13 +43,14 @@ export async function writeSetting<K extends SettingKind>(
 }
 
 /** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */
-export function writeSettingOnMaster<K extends SettingKind>(
+export async function writeSettingOnMaster<K extends SettingKind>(
   deps: Omit<MasterForwardDeps, 'view'>,
   master: string,
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
   if (master === deps.self || !deps.peers) return writeSettingLocally(deps, kind, edit)
+  if (needsMigratedStore(kind)) await requireMigratedStore(deps)
   return deps.peers.writeSetting(master, kind, edit)
 }
 
@@ -58,11 +60,12 @@ export async function writeSettingLocally<K extends SettingKind>(
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
+  if (needsMigratedStore(kind)) await requireMigratedStore(deps)
   const redis = await deps.local.redisWithLongTimeout()
   const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
   if (!isRefusal(result)) await deps.flusher.commit()
-  if (SCALAR_SETTINGS.some(({ name, wakesControlLoop }) => name === kind && wakesControlLoop))
-    deps.controller.wakeUp()
+  // The control loop applies some scalar settings to Redis and Sentinel.
+  if (kind === 'scalar') deps.controller.wakeUp()
   return result
 }
 

@@ -21,6 +21,7 @@ import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { formatCertificatePins } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
+import { MigrationExecutor } from './migration.ts'
 import { RedisLauncher } from './redis-launcher.ts'
 import { getPeerTlsOptions, setRedisTlsOnly, shouldStartTlsOnly, TlsSwitchCompleter } from './redis-tls.ts'
 import { RestoreExecutor } from './restore.ts'
@@ -41,6 +42,7 @@ export class ActionExecutor {
   private readonly deps: ExecutorOptions
   private readonly tlsSwitch: TlsSwitchCompleter
   readonly restore: RestoreExecutor
+  readonly migration: MigrationExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
   readonly switchover: SwitchoverExecutor
@@ -64,6 +66,7 @@ export class ActionExecutor {
     this.membership = new MembershipExecutor(deps, deps.keys)
     const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
     this.restore = new RestoreExecutor(context)
+    this.migration = new MigrationExecutor(context)
     this.redisLauncher = new RedisLauncher(context)
     this.sentinelLauncher = new SentinelLauncher(context)
     this.switchover = new SwitchoverExecutor(context)
@@ -165,6 +168,8 @@ export class ActionExecutor {
         return this.membership.leave(action.generation)
       case 'save-safety-copy':
         return this.restore.startSafetyCopy(action.id)
+      case 'migrate':
+        return void this.migration.run()
       case 'fence':
         return this.restore.runStep('fence', action.id)
       case 'drop-restore':

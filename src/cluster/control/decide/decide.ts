@@ -27,6 +27,7 @@ import {
   hasSentinelFailoverStalled,
 } from './election.ts'
 import { listIncompatibleReplicas, toEngineConflict } from './engine-preference.ts'
+import { decideMigration, listOutdatedServers } from './migration.ts'
 import {
   decideHandBack,
   decideHandOver,
@@ -101,10 +102,12 @@ function decideStandalone(view: ControlDecisionInput): ControlDecision {
     return toDecision({ do: 'stop-redis' }, 'redis-outdated')
   if (redis.role !== 'master') return toDecision({ do: 'promote-standalone' }, 'alone-replica')
   if (!isConfigApplied) return toDecision({ do: 'apply-settings', minReplicas: 0 }, 'alone-settings')
+  const migration = decideMigration(view, new Map([[view.self, mine]]), [view.self])
+  if (migration && 'action' in migration) return migration
   return (
     decideTlsMode(view, redis, new Map()) ??
     decideRetry(view) ??
-    decideStandaloneRestore(view, toReason('alone'))
+    decideStandaloneRestore(view, migration?.wait ?? toReason('alone'))
   )
 }
 
@@ -142,6 +145,8 @@ function decideFormation(view: ControlDecisionInput, order: readonly string[]): 
     const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
     if (holder && mine.redis.applied === 0)
       return wait(toReason('data-elsewhere', { server: holder.ip, self }))
+    const [outdated] = listOutdatedServers(reports.values())
+    if (outdated) return wait(toReason('release-too-old', { server: outdated }))
     const [incompatible] = listIncompatibleReplicas(mine, reports.values())
     if (incompatible) return wait(toReason('engine-incompatible', toEngineConflict(incompatible, mine)))
     return toDecision({ do: 'form' }, 'forming')
@@ -226,7 +231,10 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
       return toDecision({ do: 'apply-settings', minReplicas }, 'master-settings')
     const change =
-      decideProposalStep(view, members, order) ?? handOver ?? decideHandBack(view, members, order)
+      decideProposalStep(view, members, order) ??
+      handOver ??
+      decideHandBack(view, members, order) ??
+      decideMigration(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
     return { action: { do: 'heartbeat', roles }, reason: change?.wait ?? toReason('idle') }

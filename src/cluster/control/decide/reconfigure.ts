@@ -13,6 +13,7 @@ import {
 } from './cluster-facts.ts'
 import { hasAllDataOf } from './election.ts'
 import { listSaferMasters, toEngineConflict } from './engine-preference.ts'
+import { listOutdatedServers } from './migration.ts'
 import {
   createProposalRejecter,
   type DeferredDecision,
@@ -222,6 +223,8 @@ function findJoinBlocker(
   const joining = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (joining === undefined) return undefined
   const observation = peers.get(joining)
+  if (observation && 'report' in observation && listOutdatedServers([observation.report]).length > 0)
+    return toReason('release-too-old', { server: joining })
   const first = members.get(proposal.order[0]!)
   if (observation && 'report' in observation && isSyncIncompatible(observation.report, first))
     return toReason('engine-too-old', toEngineConflict(observation.report, first!))

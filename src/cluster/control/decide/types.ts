@@ -35,6 +35,10 @@ export interface ControlDecisionInput {
    * Time for which no other server could connect to the master; undefined if one can, or none can replace it.
    */
   readonly masterUnreachableMs?: number
+  /** Time for which the report of a member has been missing; undefined while all respond. */
+  readonly memberAbsentMs?: number
+  /** True while the store is being migrated, and until a failed attempt may be repeated. */
+  readonly isMigrationPaused?: boolean
   /** True while the local replica must not start another full sync, because the last ones failed. */
   readonly shouldPauseSync?: boolean
   /** True if it is time to repeat a failed rewrite of the append-only file. */
@@ -84,6 +88,8 @@ export type ControlAction =
   | { readonly do: 'switch-over'; readonly to: string }
   | { readonly do: 'commit'; readonly order: readonly string[]; readonly generation: number }
   | { readonly do: 'save-safety-copy'; readonly id: string }
+  /** Makes a backup, and then converts the store to the newest format. */
+  | { readonly do: 'migrate' }
   | { readonly do: 'fence'; readonly id: string }
   | { readonly do: 'restore'; readonly id: string; readonly name: string }
   | { readonly do: 'drop-restore'; readonly id: string }

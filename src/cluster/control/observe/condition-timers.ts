@@ -34,6 +34,7 @@ export class ConditionTimers {
   private staged: { readonly progress: string; readonly since: number } | undefined
   private unstaged: { readonly id: string; readonly since: number } | undefined
   private standaloneSince: number | undefined
+  private memberAbsentSince: number | undefined
   private noQuorumSince: number | undefined
   private appliedConfigKey = ''
   private sentinelRestarted = Number.NEGATIVE_INFINITY
@@ -84,6 +85,8 @@ export class ConditionTimers {
     this.standaloneSince = mine.desired?.formed ? undefined : (this.standaloneSince ?? now)
     const isUnreachable = findReachableSuccessor(reports, mine.desired?.order ?? []) !== undefined
     this.unreachableSince = isUnreachable ? (this.unreachableSince ?? now) : undefined
+    const isMemberAbsent = mine.desired?.order.some((ip) => !reports.get(ip)?.desired?.formed)
+    this.memberAbsentSince = isMemberAbsent ? (this.memberAbsentSince ?? now) : undefined
     this.retries.observe(mine.redis, mine)
     const lacksReplica = masters.some(({ redis }) => filterResponsiveReplicas(redis!.replicas).length === 0)
     return {
@@ -105,6 +108,7 @@ export class ConditionTimers {
         ? {}
         : { sinceFailedSwitchoverMs: now - this.switchoverFailed }),
       ...(this.unreachableSince === undefined ? {} : { masterUnreachableMs: now - this.unreachableSince }),
+      ...(this.memberAbsentSince === undefined ? {} : { memberAbsentMs: now - this.memberAbsentSince }),
       ...(this.retries.shouldPauseSync(mine.isDiskFull === true, lacksReplica)
         ? { shouldPauseSync: true }
         : {}),

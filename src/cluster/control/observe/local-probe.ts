@@ -5,7 +5,7 @@ import type { ServiceSupervisor } from '../../../base/platform/daemon/supervisor
 import { readIfRegularFile } from '../../../base/platform/files.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
-import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
+import { buildStoreKeys, isUnmigrated, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import type { RedisProcess } from '../../definitions/connection-stats.ts'
 import type { RedisReport, SentinelReport, UnsavedData } from '../../definitions/server-report.ts'
@@ -164,6 +164,7 @@ async function readRedisReport(
     servers: alone ? [alone] : servers ? servers.split(' ') : [],
     ...(Number(settings.get('tls-port') ?? 0) > 0 ? { tls: true } : {}),
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
+    ...(isUnmigrated(format) ? { isUnmigrated: true } : {}),
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
     ...(requiresLogins ? { storeAccess: 'enrolled' } : {}),

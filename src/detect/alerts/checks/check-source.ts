@@ -49,7 +49,7 @@ export interface CheckSourceIo {
 /** The agents' heartbeats are not among them: a change of status is written to the log. */
 const listCheckInputs: KeySelector = (keys) => [
   ...[keys.log, keys.hosts, keys.labels, keys.baseline],
-  ...[keys.checks, keys.intent, keys.namedSetting(suppressionSetting)],
+  ...[keys.checks, keys.blueprint, keys.intent, keys.control(suppressionSetting.key)],
 ]
 
 /** @param connect returns a connection to the local Redis that may write the baseline */

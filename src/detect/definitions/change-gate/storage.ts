@@ -43,7 +43,6 @@ export const changeSetting: SettingStorage<PlannedChange> = {
   showCommand: 'netq change list',
   key: 'planned-changes',
   restore: 'adopt',
-  peer: { add: 'add-change', replace: 'replace-change', delete: 'del-change', property: 'change' },
   schema: namedRecordSchema.extend({
     time: z.number(),
     nodes: safeTextSchema.optional(),

@@ -84,8 +84,6 @@ export interface RecordingGap {
   readonly start: number
   readonly end?: number
   readonly reason: keyof typeof GAP_REASONS
-  /** Stands for the reason `unverified`, which is stored as `no-data` so that release 0.3.0 can show it. */
-  readonly isUnverified?: true
   /** Each unverified path began or ended at one of these. */
   readonly focus?: NodeList
   /** Only the paths through these nodes are unknown. Absent for the whole network. */
@@ -110,16 +108,4 @@ export interface OutageRows {
 export interface OutageState extends OutageRows {
   /** Every outage that began before this time has a row. */
   readonly recordedUntil: number | undefined
-}
-
-/** Sorts the rows of `OUTAGE_SERIES` by kind and ID. Of several rows with one key, the last counts. */
-export function parseOutageRows(rows: Iterable<readonly [key: string, text: string]>): OutageRows {
-  const latest = [...new Map(rows)]
-  const select = <T>(prefix: string) =>
-    new Map(
-      latest
-        .filter(([key]) => key.startsWith(prefix))
-        .map(([key, text]) => [key.slice(prefix.length), JSON.parse(text) as T]),
-    )
-  return { outages: select<Outage>(OUTAGE_KEY_PREFIX), gaps: select<RecordingGap>(GAP_KEY_PREFIX) }
 }

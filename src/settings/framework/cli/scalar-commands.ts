@@ -6,14 +6,13 @@ export function toScalarSettingCommands({
   name,
   values,
   commands,
-  wire,
   routes,
 }: ScalarSetting): AdminCommandSpecs {
   if ('byValue' in commands)
     return Object.fromEntries(
       Object.entries(commands.byValue).map(([value, { verb, summary }]) => [
         `${verb} ${commands.noun}`,
-        { summary, route: routes.set, body: () => wire.toRequest(value) },
+        { summary, route: routes.set, body: () => ({ mode: value }) },
       ]),
     )
   return {
@@ -21,7 +20,7 @@ export function toScalarSettingCommands({
       summary: commands.set,
       examples: [`netq set ${name} ${commands.example}`],
       route: routes.set,
-      body: (args) => wire.toRequest(values.find((value) => args[value])!),
+      body: (args) => ({ mode: values.find((value) => args[value]) }),
     },
     [commands.showUsage ?? `show ${name}`]: { summary: commands.show, route: routes.show },
   }

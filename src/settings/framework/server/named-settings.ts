@@ -15,7 +15,7 @@ import {
 import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
 import { changeSetting } from '../../../detect/definitions/change-gate/storage.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
-import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
+import { generateApiToken, hashApiToken } from '../../../store/settings/tokens.ts'
 import type { NamedSettingRecord, NamedSettingView } from '../named-setting.ts'
 import { LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
 import { editSection } from './edit-loop.ts'
@@ -34,7 +34,7 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
       const record = setting.parseRequest(base, request.body)
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
-      const digest = token && toApiTokenField(token, record)
+      const digest = token && hashApiToken(token)
       await editSection(deps, (context) => addRecord(context, setting, record, digest))
       const result = setting.describeAdded(record, token ?? '')
       if (token) return replyWithToken(reply, request.body, result, token)
@@ -49,7 +49,7 @@ export function registerShowAndDeleteRoutes(
   deps: SettingsDeps,
   setting: NamedSettingView,
 ): void {
-  const { key, codes } = setting
+  const { key, jsonKey = key, codes } = setting
   serveRoute(server, setting.routes.delete, async (request, reply) => {
     const { name } = request.input
     const isDeleted = await editSection(deps, (context) => deleteRecord(context, setting, name))
@@ -60,7 +60,7 @@ export function registerShowAndDeleteRoutes(
     const stored = await readNamedRecords(await openLocalStore(deps), setting)
     const records = setting.withBuiltins?.(stored) ?? stored
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({ [key]: records.map(setting.toJson) }),
+      json: () => ({ [jsonKey]: records.map(setting.toJson) }),
       text: () => formatRecords(setting, records, Date.now()),
     })
   })
@@ -80,7 +80,7 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
     credentials: 'credentials',
     devices: 'devices',
   }))
-    names[list] = (await store?.redis.hkeys(store.keys.namedSetting({ key })).catch(() => []))?.sort() ?? []
+    names[list] = (await store?.redis.hkeys(store.keys.control(key)).catch(() => []))?.sort() ?? []
   return { ...names, thresholds: rules.map(({ name }) => name) }
 }
 

@@ -12,7 +12,7 @@ export const settingsSection: Section<string> = {
   noun: 'setting',
   summary: 'Probes, flow learning, passive loss detection, and how alerts are sent.',
   hash: 'cluster',
-  fields: CONFIGURABLE_SETTINGS.map(({ wire }) => wire.field),
+  fields: CONFIGURABLE_SETTINGS.map(({ name }) => name),
   schema: z.strictObject(
     Object.fromEntries(
       CONFIGURABLE_SETTINGS.map((setting) => [
@@ -22,12 +22,12 @@ export const settingsSection: Section<string> = {
     ),
   ),
   read: (cluster) =>
-    new Map(CONFIGURABLE_SETTINGS.map((one) => [one.name, cluster[one.wire.field] ?? one.default])),
+    new Map(CONFIGURABLE_SETTINGS.map((one) => [one.name, cluster[one.name] ?? one.default])),
   complete(objects, before) {
     for (const [name, value] of before) if (!objects.has(name)) objects.set(name, value)
   },
   write: ({ after, listChanged }) =>
     CONFIGURABLE_SETTINGS.filter(({ name }) => listChanged(settingsSection).includes(name)).map(
-      ({ name, wire }) => [wire.redisFunction, after(settingsSection).get(name)!],
+      ({ name, redisFunction }) => [redisFunction, after(settingsSection).get(name)!],
     ),
 }

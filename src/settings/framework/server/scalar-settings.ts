@@ -41,12 +41,13 @@ export async function writeScalarSetting<V extends string>(
   setting: ScalarSetting<V, ScalarSettingName>,
   value: NoInfer<V>,
 ): Promise<void> {
-  await editSection(deps, ({ write }) => write(setting.name, setting.wire.toPeerRequest(value)))
-  if (setting.wakesControlLoop) deps.controller.wakeUp()
+  await editSection(deps, ({ write }) => write('scalar', { name: setting.name, value }))
+  deps.controller.wakeUp()
 }
 
 async function fetchValueView(deps: MasterForwardDeps, setting: ScalarSetting): Promise<SettingView> {
   const value = await readScalarSetting(await openLocalStore(deps), setting)
   const text = setting.formatValue?.(value) ?? `The ${setting.name} setting is ${value}.`
-  return { json: () => ({ [setting.wire.jsonKey]: value }), text: () => `${text}\n` }
+  const jsonKey = setting.name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())
+  return { json: () => ({ [jsonKey]: value }), text: () => `${text}\n` }
 }

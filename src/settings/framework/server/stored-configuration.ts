@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { previewMigration } from '../../../store/migrations/read.ts'
 import type { ConfigurationEdit } from '../configuration-edit.ts'
 import type { StoredConfiguration, StoredHash } from './section.ts'
 import { SECTIONS } from './sections.ts'
 
 /** Reads the hashes of all sections as they were at one moment. */
-export async function readStoredConfiguration({ redis, keys }: StoreHandle): Promise<StoredConfiguration> {
+export async function readStoredConfiguration(store: StoreHandle): Promise<StoredConfiguration> {
+  const { redis, keys } = store
   const hashes = [...new Set(SECTIONS.map(({ hash }) => hash))]
-  const replies = await redis.multi(hashes.map((key) => ['hgetall', keys.namedSetting({ key })])).exec()
+  const preview = await previewMigration(store, hashes)
+  if (preview) return preview
+  const replies = await redis.multi(hashes.map((key) => ['hgetall', keys.control(key)])).exec()
   for (const [error] of replies!) if (error) throw error
   return Object.fromEntries(hashes.map((key, i) => [key, replies![i]![1] as StoredHash]))
 }

@@ -33,7 +33,7 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
   })
   serveRoute(server, showLimitsRoute, async (request, reply) => {
     const overrides = await readLimitsWithAuditDays(await openLocalStore(deps))
-    const view = { json: () => toLimitsJson(overrides), text: () => formatLimits(overrides) }
+    const view = { json: () => ({ limits: listLimits(overrides) }), text: () => formatLimits(overrides) }
     return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
@@ -46,13 +46,6 @@ function describeLimitEdit({ name: limit, amount, table }: LimitEdit): CommandRe
     amount: amount ?? LIMIT_DEFINITIONS[limit].amount,
     ...(table !== undefined && { table }),
   })
-}
-
-/** `audit-days` has a key of its own, so that `limits` has the same items as in release 0.4.0. */
-function toLimitsJson(overrides: LimitOverrides) {
-  const limits = listLimits(overrides)
-  const auditLimit = limits.find(({ name }) => name === 'audit-days')
-  return { limits: limits.filter((limit) => limit !== auditLimit), auditLimit }
 }
 
 function listLimits(overrides: LimitOverrides) {

@@ -158,7 +158,7 @@ test('a server without the history needs the key for it, also with an unencrypte
 })
 
 test('no backup is written while the recipients cannot be read', async () => {
-  const hash = buildStoreKeys(readSecrets(replica.paths)!.prefix).namedSetting(backupRecipientSetting)
+  const hash = buildStoreKeys(readSecrets(replica.paths)!.prefix).control(backupRecipientSetting.key)
   const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
   await callAsAdmin(server, 'redis', 'HSET', hash, 'vault', '{"name":"vault"}')

@@ -219,8 +219,8 @@ it('keeps entries for the longer of history-days and audit-days', async () => {
 
 it.each([
   ['a shorter history', { limits: ['past-days', 1] }, '90'],
-  ['a lower minimum', { 'audit-state': ['min-days', 1] }, '90'],
-  ['a higher minimum', { limits: ['past-days', 1], 'audit-state': ['min-days', 365] }, '365'],
+  ['a lower minimum', { limits: ['audit-days', 1] }, '90'],
+  ['a higher minimum', { limits: ['past-days', 1, 'audit-days', 365] }, '365'],
 ])('does not shorten the retention by restoring %s', async (_, hashes, days) => {
   const step = (name: string) => store.admin.call('FCALL', 'netq_restore', 0, name, 'id', 'backup')
   await setLimit('past-days', 90)
@@ -232,6 +232,20 @@ it.each([
   expect(await store.admin.hget(handle.keys.limits, 'past-days')).not.toBe('90')
   expect((await readLimitsWithAuditDays(handle))['audit-days']).toBe(days)
 })
+
+it.each(['data', 'settings'])(
+  'a restore of %s keeps audit-days, and adopts the other limits',
+  async (mode) => {
+    const step = (name: string) => store.admin.call('FCALL', 'netq_restore', 0, name, 'id', 'backup')
+    await setLimit('audit-days', 365)
+    await step('begin')
+    await store.admin.hset(`${handle.keys.staged}c:cluster`, 'mode', mode)
+    await store.admin.hset(`${handle.keys.staged}c:limits`, 'rows', 7, 'audit-days', 1)
+    await step('ready')
+    await step('swap')
+    expect(await store.admin.hgetall(handle.keys.limits)).toEqual({ rows: '7', 'audit-days': '365' })
+  },
+)
 
 it('names every object of a large file, in few entries', async () => {
   const names = Array.from({ length: 20_000 }, (_, i) => `leaf${i}.example.net`)

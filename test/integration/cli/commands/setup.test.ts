@@ -18,7 +18,7 @@ let weaknesses: string[]
 
 /** Returns the text and the exit status of a fake cts-auth. */
 function respond(path: string, body): [string, number] {
-  if (path === '/v1/enrolment/show') return ['{"enrolment":"open"}', 0]
+  if (path === '/v1/enrollment/show') return ['{"enrolment":"open"}', 0]
   if (path === '/v1/check') return ['{"state":"in order","exit":0,"reasons":[]}', 0]
   if (path === '/v1/security/show')
     return [JSON.stringify({ findings: weaknesses.map((status) => ({ status })) }), 0]

@@ -28,7 +28,7 @@ afterAll(() => {
   clearInterval(fakeHeartbeat)
   return store.stop()
 })
-const getKey = () => store.handle.keys.namedSetting(changeSetting)
+const getKey = () => store.handle.keys.control(changeSetting.key)
 beforeEach(async () => void (await store.handle.redis.del(getKey())))
 
 const begin = (options = {}) => beginChange(deps, { name: 'work', ...options }, caller)

@@ -13,6 +13,7 @@ import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
+import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
 import { startStore } from '../../../support/redis.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
@@ -65,7 +66,7 @@ const OTHER_SETTING_KEYS = STORED_SETTINGS.map(({ key }) => ({ key: `c:${key}`, 
 /** Every key of the store, with a word in place of each variable. */
 const STORED_KEYS = [...DESCRIBED_KEYS, ...OTHER_SETTING_KEYS]
 const findItem = (key: string) =>
-  ITEMS.find((item) => item.key === key && !item.field) ??
+  ITEMS.find((item) => item.key === key && !item.scalar) ??
   ITEMS.find((item) => item.key.endsWith('*') && key.startsWith(item.key.slice(0, -1)))
 
 const toNotifierText = (name: string) =>
@@ -112,28 +113,22 @@ function sampleKey({ key, type }: (typeof STORED_KEYS)[number]): Sample {
   return { item: findItem(key)!, label: key, write, read: async () => findSides(await read()) }
 }
 
-function sampleField(item: RestoreItem): Sample {
-  const { key, field = '', scalar } = item
-  const fresh = scalar?.initial ?? scalar?.default
-  const values = scalar ? { here: fresh!, saved: scalar.values.find((value) => value !== fresh)! } : undefined
+function sampleScalar(item: RestoreItem): Sample {
+  const { name, values, initial, redisFunction } = item.scalar!
+  const here = initial ?? item.scalar!.default
+  const sides = { here, saved: values.find((value) => value !== here)! }
   return {
     item,
-    label: `${key} ${field}`,
-    write: ({ admin }, side) =>
-      scalar
-        ? admin.call('FCALL', scalar.wire.redisFunction, 0, values![side])
-        : admin.hset(prefix + key, field, side),
-    async read() {
-      const stored = await store.admin.hget(prefix + key, field)
-      return values ? [stored === values.saved ? 'saved' : 'here'] : findSides(stored)
-    },
+    label: `${item.key} ${name}`,
+    write: ({ admin }, side) => admin.call('FCALL', redisFunction, 0, sides[side]),
+    read: async () => [(await store.admin.hget(prefix + item.key, name)) === sides.saved ? 'saved' : 'here'],
   }
 }
 
 /** The only string is a counter, which has a test of its own. */
 const SAMPLES = [
   ...STORED_KEYS.filter(({ type }) => type !== 'STRING').map(sampleKey),
-  ...ITEMS.filter(({ field }) => field).map(sampleField),
+  ...ITEMS.filter(({ scalar }) => scalar).map(sampleScalar),
 ]
 
 test('every key of the store has a rule, and every rule a key', () => {
@@ -163,9 +158,8 @@ describe.each(['data', 'settings', 'drill'] as const)('a restore of %s', (mode) 
         ...{ restored: only('saved'), adopted: only('saved'), replaced: only('saved') },
         ...{ kept: only('here'), never: only('here'), merged: sides, deleted: [] },
       }[action]
-      // The blueprint shares its hash with the custom checks.
       planned![label] = expected
-      actual![label] = label === 'c:checks' ? findSides(await store.admin.hkeys(keys.checks)) : await read()
+      actual![label] = await read()
     }
     expect(actual).toEqual(planned)
   })
@@ -229,10 +223,19 @@ describe('settings', () => {
   })
 
   test('a choice that release 0.3.0 left unmarked is kept', async () => {
-    await store.admin.hset(keys.cluster, 'probes', 'on', 'alert-severity', 'fixed')
+    await store.admin.hset(keys.cluster, 'probes', 'on', 'alert-severity', 'fixed', 'format', 1)
+    await migrateStore(store.admin, prefix)
     expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'alert-severity']))
     await restore()
     expect(await store.admin.hmget(keys.cluster, 'probes', 'alert-severity')).toEqual(['on', 'fixed'])
+  })
+
+  test('a choice that came with a backup is kept by the next restore', async () => {
+    await backup.admin.call('FCALL', 'netq_probes', 0, 'on')
+    await restore()
+    await backup.admin.hdel(keys.cluster, 'probes', 'probes-chosen')
+    await restore()
+    expect(await store.admin.hget(keys.cluster, 'probes')).toBe('on')
   })
 
   test("replaced notifier settings are a newer version, without the lost receivers' cursors", async () => {

@@ -90,9 +90,10 @@ async function send(path: string, body?: object, from = https) {
 }
 
 const edit = {
+  key: 'tokens',
   do: 'add',
   digest: 'ab'.repeat(32),
-  token: { name: 'dashboard', created: 1, by: `alice on ${b}` },
+  record: { name: 'dashboard', created: 1, by: `alice on ${b}` },
 } as const
 
 test('relays a connection to Redis for a member, and for no other server', async () => {
@@ -133,7 +134,7 @@ test("passes each member request to its handler, with the caller's address", asy
     const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
     await client.writeSetting(a, 'limit', { name: 'rows', amount: 5 })
     expect(await client.writeSetting(a, 'enrollment', accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
-    await client.writeSetting(a, 'clear-text', { refused: true })
+    await client.writeSetting(a, 'scalar', { name: 'clear-text', value: 'refused' })
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })
@@ -227,23 +228,30 @@ test("returns a handler's error message, and never passes invalid requests to a 
   expect(handlers.trust).not.toHaveBeenCalled()
   for (const wrong of [
     { ...edit, digest: 'x' },
-    { ...edit, token: { ...edit.token, name: '\n' } },
+    { ...edit, record: { ...edit.record, name: '\n' } },
     { do: 'all' },
   ])
-    expect((await send('/v1/token', wrong)).text).toMatch(/^invalid peer request/)
+    expect((await send('/v1/settings/named', wrong)).text).toMatch(/^invalid peer request/)
   for (const wrong of [
     { name: 'cows', amount: 5 },
     { name: 'rows', amount: 0 },
   ])
-    expect((await send('/v1/limit', wrong)).text).toMatch(/^invalid peer request/)
+    expect((await send('/v1/settings/limit', wrong)).text).toMatch(/^invalid peer request/)
   expect(handlers.writeSetting).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
   expect(handlers.restartSentinel).not.toHaveBeenCalled()
 })
 
+test.each(['/v1/token', '/v1/probes', '/v1/configuration', '/v1/stage'])(
+  'tells a server of the previous release that sends %s to upgrade',
+  async (path) => {
+    expect((await send(path, {})).text).toContain(`while ${b} runs an earlier release. Nothing was changed.`)
+  },
+)
+
 test('answers a bug in a handler with 500, and logs its stack', async () => {
   handlers.writeSetting.mockRejectedValueOnce(new TypeError('x is not a function'))
-  expect(await send('/v1/token', edit)).toMatchObject({ status: 500, code: 'internal-error' })
+  expect(await send('/v1/settings/named', edit)).toMatchObject({ status: 500, code: 'internal-error' })
   expect(log.error).toHaveBeenCalledExactlyOnceWith(
     expect.stringMatching(/x is not a function.*server\.test\.ts/),
   )

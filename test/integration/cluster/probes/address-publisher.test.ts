@@ -31,7 +31,8 @@ const publish = () =>
     redis: store.admin,
     keys: buildStoreKeys(store.secrets.prefix),
   })).poll()
-const setPassiveLoss = (mode: string) => applySettingEdit(store.admin, 1, 'passive-loss', { mode })
+const setPassiveLoss = (value: string) =>
+  applySettingEdit(store.admin, 1, 'scalar', { name: 'passive-loss', value })
 
 /** Returns a function that sends a heartbeat, and returns the addresses in the reply. */
 async function connectHost(n: number, address: string) {

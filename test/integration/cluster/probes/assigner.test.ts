@@ -22,7 +22,8 @@ beforeEach(async () => {
 })
 afterEach(() => store.stop())
 
-const setProbes = (on: boolean) => applySettingEdit(store.admin, 1, 'probes', { on })
+const setProbes = (on: boolean) =>
+  applySettingEdit(store.admin, 1, 'scalar', { name: 'probes', value: on ? 'on' : 'off' })
 const putAddress = (address: string) =>
   batchLineEncoders.put(
     'address',

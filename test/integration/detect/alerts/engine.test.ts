@@ -126,7 +126,7 @@ test('links that lose the same LLDP neighbor are one alert about that neighbor',
   for (const spine of ['spine01', 'spine02']) await push(spine, link('swp1', 'up'))
   await run(12)
   expect(await listOutline()).toEqual(['firing 1', 'resolved 1'])
-  expect(await redis.admin.hlen(handle.keys.alertConditions)).toBe(0)
+  expect(await redis.admin.hlen(handle.keys.control('alert-conditions'))).toBe(0)
 })
 
 test('a new master at every step neither repeats nor loses an alert', async () => {
@@ -211,8 +211,8 @@ test('an accepted condition is stored without its alert, which release 0.2.0 wou
   await store.writeObservations([{ table: 'cluster', host: 'cluster', key: 'alert-ack 1', row }])
   await run(1)
   await run(20, createEngine())
-  const stored = await redis.admin.hvals(handle.keys.alertConditions)
-  expect(stored.map((text) => JSON.parse(text))).toMatchObject([{ alertId: '', acceptedIn: '1' }])
+  const stored = await redis.admin.hvals(handle.keys.control('alert-conditions'))
+  expect(stored.map((text) => JSON.parse(text))).toMatchObject([{ alertId: '1', isAccepted: true }])
   expect(await listOutline()).toEqual(['firing 1', 'resolved 1'])
 })
 

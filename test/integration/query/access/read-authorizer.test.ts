@@ -105,7 +105,7 @@ it('the public fingerprint of a pre-approved host yields no credential', async (
 })
 
 it('an agent that awaits approval cannot read', async () => {
-  await call('netq_enrolment', 'approve')
+  await call('netq_enrollment', 'approve')
   await expect(enroll('leaf01', SECRET)).rejects.toThrow('needs approval')
   expect([await ask(NODE), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
 })

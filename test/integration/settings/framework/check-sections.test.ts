@@ -36,7 +36,7 @@ afterAll(() => store.stop())
 
 const clear = () =>
   store.handle.redis.del(
-    ['suppressions', 'validations', 'checks', 'labels'].map((key) => store.handle.keys.namedSetting({ key })),
+    ['suppressions', 'validations', 'checks', 'labels'].map((key) => store.handle.keys.control(key)),
   )
 const readStored = () => readStoredConfiguration(store.handle)
 const exportNow = async () => exportDocument(await readStored())

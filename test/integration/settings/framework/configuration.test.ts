@@ -318,13 +318,6 @@ describe('the minimum of the audit log', () => {
     expect((await applyAsToken({ text: JSON.stringify(await exportNow()), prune: true })).changes).toEqual([])
   })
 
-  it('is stored by the edit itself, for a master that still has the functions of 0.4.0', async () => {
-    const { edit } = await plan({ text: 'limits: {history-days: 1}' }, false)
-    await commit({ edit: { ...edit, calls: edit.calls.filter(([name]) => name !== 'netq_limit') } })
-    await handle.redis.hset(handle.keys.limits, 'past-days', 1)
-    expect(await readAuditDays()).toBe('60')
-  })
-
   it('is in no file', async () => {
     await expect(plan({ text: 'limits: {audit-days: 1}' }, false)).rejects.toThrow(
       'netq set limit audit-days',

@@ -51,46 +51,39 @@ afterAll(async () => {
 const post = (url: string, payload: object) => api.inject({ method: 'POST', url, payload })
 const base = { name: 'first', created: NOW_MS, by: `alice on ${REPLICA}` }
 
-/** The peer messages and stored records of release 4e69027, which must not change. */
+/** The stored records, which change only with a migration. `name` is that of the routes and the JSON list. */
 const cases = [
   {
     key: 'tokens',
     body: {},
-    // `lastUse` is an addition, which a master of that release drops.
-    add: { do: 'add', digest: expect.stringMatching(/^[0-9a-f]{64}$/), token: { ...base, lastUse: null } },
-    del: 'del',
+    record: { ...base, lastUse: null },
+    field: /^[0-9a-f]{64}$/,
     codes: ['token-taken', 'no-token'],
     addedColumns: [' +Scope +Expires +Last Used', ' +show,check,trace,history,sql,metrics +never +never'],
   },
   {
     key: 'recipients',
     body: { recipient: RECIPIENT },
-    add: { do: 'add-backup-recipient', recipient: { ...base, recipient: RECIPIENT } },
-    del: 'del-backup-recipient',
+    record: { ...base, recipient: RECIPIENT },
     codes: ['backup-recipient-taken', 'no-backup-recipient'],
   },
   {
-    key: 'moments',
+    key: 'snapshots',
+    name: 'moments',
     body: { time: 5 },
-    add: { do: 'add-moment', moment: { ...base, time: 5 } },
-    del: 'del-moment',
+    record: { ...base, time: 5 },
     codes: ['moment-taken', 'no-moment'],
   },
   {
     key: 'suppressions',
     body: { check: 'bgp', about: 'swp3*', forMs: 1e12 },
-    add: {
-      do: 'add-suppression',
-      suppression: { ...base, check: 'bgp', about: 'swp3*', until: NOW_MS + 1e12 },
-    },
-    del: 'del-suppression',
+    record: { ...base, check: 'bgp', about: 'swp3*', until: NOW_MS + 1e12 },
     codes: ['suppression-taken', 'no-suppression'],
   },
   {
     key: 'validations',
     body: { check: 'bgp', every: 60_000 },
-    add: { do: 'add-validation', validation: { ...base, check: 'bgp', every: 60_000, args: {} } },
-    del: 'del-validation',
+    record: { ...base, check: 'bgp', every: 60_000, args: {} },
     codes: ['validation-taken', 'no-validation'],
   },
 ]
@@ -100,42 +93,54 @@ test('every named setting has a case here', () => {
 })
 
 test.each(cases)(
-  '$key are added, listed and deleted through the master, in the released formats',
-  async ({ key, body, add, del, codes: [taken, unknown], addedColumns: [heads, cells] = ['', ''] }) => {
+  '$key are added, listed and deleted through the master',
+  async ({
+    key,
+    name = key,
+    body,
+    record,
+    field = /^first$/,
+    codes: [taken, unknown],
+    addedColumns: [heads, cells] = ['', ''],
+  }) => {
     const request = { name: 'first', ...body }
-    await post(`/v1/${key}/add`, request)
-    expect(forwarded.at(-1)).toEqual(add)
+    await post(`/v1/${name}/add`, request)
+    expect(forwarded.at(-1)).toMatchObject({ key, do: 'add', record })
     const hash = `${store.secrets.prefix}c:${key}`
     const { digest = 'first' } = forwarded.at(-1) as { digest?: string }
-    expect(await store.admin.hgetall(hash)).toEqual({ [digest]: JSON.stringify(Object.values(add).at(-1)) })
-    expect((await post(`/v1/${key}/add`, request)).json().code).toBe(taken)
+    expect(digest).toMatch(field)
+    expect(await store.admin.hgetall(hash)).toEqual({ [digest]: JSON.stringify(record) })
+    expect((await post(`/v1/${name}/add`, request)).json().code).toBe(taken)
 
-    expect((await post(`/v1/${key}/show`, { json: true })).json()[key][0]).toMatchObject({
+    expect((await post(`/v1/${name}/show`, { json: true })).json()[name][0]).toMatchObject({
       name: 'first',
       by: base.by,
     })
-    expect((await post(`/v1/${key}/show`, {})).body).toMatch(
+    expect((await post(`/v1/${name}/show`, {})).body).toMatch(
       new RegExp(`^Name .* By${heads}\n.*\nfirst .* alice on 10\\.0\\.0\\.5${cells}\n`),
     )
     expect((await listSettingNames(deps))[key]).toEqual(['first'])
 
-    await post(`/v1/${key}/delete`, request)
-    expect(forwarded.at(-1)).toEqual({ do: del, name: 'first' })
+    await post(`/v1/${name}/delete`, request)
+    expect(forwarded.at(-1)).toEqual({ key, do: 'del', name: 'first' })
     expect(await store.admin.exists(hash)).toBe(0)
-    expect((await post(`/v1/${key}/delete`, request)).json().code).toBe(unknown)
+    expect((await post(`/v1/${name}/delete`, request)).json().code).toBe(unknown)
     expect(listPrivilegedRoutes().map(({ path }) => path)).toEqual(
-      expect.arrayContaining([`/v1/${key}/add`, `/v1/${key}/delete`]),
+      expect.arrayContaining([`/v1/${name}/add`, `/v1/${name}/delete`]),
     )
   },
 )
 
-test.each(cases)('$key are limited to the number that the error message states', async ({ key, body }) => {
-  const { maxRecords, codes } = NAMED_SETTINGS.find((setting) => setting.key === key)!
-  for (let i = 0; i < maxRecords; i++) await post(`/v1/${key}/add`, { name: `record-${i}`, ...body })
-  const problem = (await post(`/v1/${key}/add`, { name: 'extra', ...body })).json()
-  expect(problem).toMatchObject({ code: codes.full, detail: expect.stringContaining(String(maxRecords)) })
-  expect(await store.admin.hlen(`${store.secrets.prefix}c:${key}`)).toBe(maxRecords)
-})
+test.each(cases)(
+  '$key are limited to the number that the error message states',
+  async ({ key, name = key, body }) => {
+    const { maxRecords, codes } = NAMED_SETTINGS.find((setting) => setting.key === key)!
+    for (let i = 0; i < maxRecords; i++) await post(`/v1/${name}/add`, { name: `record-${i}`, ...body })
+    const problem = (await post(`/v1/${name}/add`, { name: 'extra', ...body })).json()
+    expect(problem).toMatchObject({ code: codes.full, detail: expect.stringContaining(String(maxRecords)) })
+    expect(await store.admin.hlen(`${store.secrets.prefix}c:${key}`)).toBe(maxRecords)
+  },
+)
 
 test.each([
   ['tokens', {}, 'token-missing'],
@@ -150,6 +155,6 @@ test.each([
   ['validations', { name: 'a', check: 'bgp', every: 60_000, args: null }, 'bad-validation'],
 ])('adding to %s with %j fails with %s, and nothing is forwarded', async (key, body, code) => {
   const before = forwarded.length
-  expect((await post(`/v1/${key}/add`, body)).json().code).toBe(code)
+  expect((await post(`/v1/${name}/add`, body)).json().code).toBe(code)
   expect(forwarded).toHaveLength(before)
 })

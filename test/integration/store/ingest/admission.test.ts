@@ -5,7 +5,7 @@ import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import type { PendingAgent } from '../../../../src/settings/enrollment/schema.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
+import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -74,8 +74,8 @@ async function push(host: string, session: string, prev: number, ifname: string)
 const listPending = async (): Promise<readonly PendingAgent[]> => (await store.reader()).asking()
 const accept = (host: string, digest: string) =>
   applySettingEdit(store.admin, 1, 'enrollment', { do: 'accept', agents: [{ host, digest }] })
-const setMode = (choice: 'open' | 'token' | 'approve') =>
-  applySettingEdit(store.admin, 1, 'enrollment', { do: 'choose', choice })
+const setMode = (value: 'open' | 'token' | 'approve') =>
+  applySettingEdit(store.admin, 1, 'scalar', { name: 'enrollment', value })
 
 test("the reply to a hello lists the store's ten most recent previous cluster IDs", async () => {
   const ids = Array.from({ length: 13 }, (_, i) => `c${i}`)
@@ -213,7 +213,7 @@ describe('hostname ownership', () => {
     await store.admin.sadd(`${keys.staged}d:hosts`, 'leaf01', 'leaf02')
     await store.admin.hset(`${keys.staged}d:agent:leaf01`, 'id', previous.id, 'mark', '7')
     await store.admin.hset(`${keys.staged}d:agent:leaf02`, 'id', removed.id)
-    await store.admin.hset(`${keys.staged}c:enrolment`, 'choice', 'approve')
+    await store.admin.hset(`${keys.staged}c:cluster`, 'enrollment', 'approve')
     await call('ready', 'id1')
     await call('swap', 'id1', 'a backup')
     expect(await hello('leaf01', previous)).toBe('NOTADMITTED')
@@ -231,8 +231,8 @@ describe('hostname ownership', () => {
     const notifier = await store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
     for (const redis of [network, notifier]) {
       await expect(redis.call('FCALL', 'netq_accept', 0, 'leaf01', hashSecret(other))).rejects.toThrow()
-      await expect(redis.call('FCALL', 'netq_enrolment', 0, 'approve')).rejects.toThrow()
-      await expect(redis.hset(keys.enrolment, 'choice', 'approve')).rejects.toThrow()
+      await expect(redis.call('FCALL', 'netq_enrollment', 0, 'approve')).rejects.toThrow()
+      await expect(redis.hset(keys.cluster, 'enrollment', 'approve')).rejects.toThrow()
     }
     expect(await hello('leaf01', other)).toBe('NOTADMITTED')
     expect(await hello('leaf01', owner)).toBe('OK 0')
@@ -401,25 +401,15 @@ describe('canonical hostnames', () => {
     expect(await admin.call('FCALL', 'netq_names', 0)).toBe(0)
   })
 
-  test('are applied when the library is upgraded and when a backup is restored', async () => {
+  test('are applied by the migration of the store', async () => {
     const { admin, secrets } = store
-    await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${buildLuaLibrary(secrets.prefix)}\n-- another version`)
+    await admin.hset(keys.cluster, 'format', 1)
     await admin.sadd(keys.hosts, 'Leaf05')
     await admin.hset(keys.agent('Leaf05'), { id: 'aa', session: 'cc', mark: 7 })
     await admin.hset(keys.state('link', 'Leaf05'), 'swp1', '1 1 {}')
-    expect(await loadLuaLibrary(admin, secrets.prefix)).toBe(true)
+    await migrateStore(admin, secrets.prefix)
     expect(await push('Leaf05', 'cc', 7, 'swp9')).toBe('OK 8')
     expect(await admin.smembers(keys.hosts)).toEqual(['leaf05'])
-
-    const call = (...args: string[]) => admin.call('FCALL', 'netq_restore', 0, ...args)
-    await call('begin', 'id1')
-    await admin.sadd(`${keys.staged}d:hosts`, 'Leaf05')
-    await admin.hset(`${keys.staged}d:agent:Leaf05`, { id: 'aa', mark: 3 })
-    await admin.hset(`${keys.staged}d:s:link:Leaf05`, 'swp3', '1 1 {}')
-    await call('ready', 'id1')
-    await call('swap', 'id1', 'a backup')
-    expect(await admin.smembers(keys.hosts)).toEqual(['leaf05'])
-    expect(await admin.hkeys(keys.state('link', 'leaf05'))).toEqual(['swp3'])
-    expect(await hello('LEAF05', { id: 'aa' })).toBe('OK 3')
+    expect((await admin.hkeys(keys.state('link', 'leaf05'))).sort()).toEqual(['swp1', 'swp9'])
   })
 })

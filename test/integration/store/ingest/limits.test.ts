@@ -238,7 +238,7 @@ test('a full store can still be upgraded and closed to new hosts', async () => {
   await admin.config('SET', 'maxmemory', 1)
   expect(await loadLuaLibrary(admin, secrets.prefix)).toBe(true)
   await expect(admin.set('more', '')).rejects.toThrow(/^OOM/)
-  expect(await admin.call('FCALL', 'netq_enrolment', 0, 'approve')).toBe('OK')
+  expect(await admin.call('FCALL', 'netq_enrollment', 0, 'approve')).toBe('OK')
   expect(await admin.call('FCALL', 'netq_accept', 0, 'leaf01', 'ab'.repeat(20))).toBe('OK')
 })
 

@@ -24,7 +24,7 @@ it('alert notifications are on in a new store, and stay off in that of an older 
   await store.admin.hdel(toHandle(store).keys.cluster, 'alert-notifications')
   await initialize(store)
   expect(await isOn()).toBe(false)
-  await applySettingEdit(store.admin, 1, 'alert-notifications', { on: true })
+  await applySettingEdit(store.admin, 1, 'scalar', { name: 'alert-notifications', value: 'on' })
   expect(await isOn()).toBe(true)
 })
 
@@ -39,9 +39,9 @@ it("a restore adopts the backup's alert notifications, unless an operator has ch
   }
   await backup.admin.hdel(toHandle(backup).keys.cluster, 'alert-notifications')
   expect(await restore()).toBe(false)
-  await applySettingEdit(backup.admin, 1, 'alert-notifications', { on: true })
+  await applySettingEdit(backup.admin, 1, 'scalar', { name: 'alert-notifications', value: 'on' })
   expect(await restore()).toBe(true)
-  await applySettingEdit(store.admin, 1, 'alert-notifications', { on: false })
+  await applySettingEdit(store.admin, 1, 'scalar', { name: 'alert-notifications', value: 'off' })
   expect(await restore()).toBe(false)
 })
 

@@ -9,12 +9,7 @@ import { suppressionSetting } from '../../../../src/settings/suppressions/schema
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readNamedRecord, readNamedRecords } from '../../../../src/store/settings/read.ts'
-import {
-  generateApiToken,
-  hashApiToken,
-  readApiToken,
-  toApiTokenField,
-} from '../../../../src/store/settings/tokens.ts'
+import { generateApiToken, hashApiToken, readApiToken } from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -26,13 +21,14 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 beforeEach(async () => {
-  await store.admin.del(keys.namedSetting(apiTokenSetting))
+  await store.admin.del(keys.control(apiTokenSetting.key))
 })
 
 const add = (name: string, text: string): NamedSettingEdit => ({
+  key: 'tokens',
   do: 'add',
   digest: hashApiToken(text),
-  token: { name, created: 7, by: 'alice on 10.0.0.5' },
+  record: { name, created: 7, by: 'alice on 10.0.0.5' },
 })
 const edit = async (change: NamedSettingEdit) =>
   (await applySettingEdit(store.admin, 1, 'named', change)).outcome
@@ -49,33 +45,27 @@ test('an API token is found only by its exact value, until it is deleted', async
   expect(await readApiToken(reader, text)).toEqual({ name: 'dashboard', created: 7, by: 'alice on 10.0.0.5' })
   for (const wrong of [generateApiToken(), hashApiToken(text), '', `${text} `, text.toUpperCase()])
     expect(await readApiToken(reader, wrong)).toBeUndefined()
-  expect(JSON.stringify(await store.admin.hgetall(keys.namedSetting(apiTokenSetting)))).not.toContain(
+  expect(JSON.stringify(await store.admin.hgetall(keys.control(apiTokenSetting.key)))).not.toContain(
     text.slice(5),
   )
-  expect(await edit({ do: 'del', name: 'dashboard' })).toBe('OK')
+  expect(await edit({ key: 'tokens', do: 'del', name: 'dashboard' })).toBe('OK')
   expect(await readApiToken(reader, text)).toBeUndefined()
-  expect(await edit({ do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
+  expect(await edit({ key: 'tokens', do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
 })
 
-const addRestricted = (text: string, limits: object, stored = limits) => {
-  const token = { name: 'limited', created: 1_798_000_000_123, by: 'alice on 10.0.0.5' }
-  return edit({
-    do: 'add',
-    digest: toApiTokenField(text, { ...token, ...limits }),
-    token: { ...token, ...stored },
-  })
+const addRestricted = (text: string, limits: object) => {
+  const record = { name: 'limited', created: 1_798_000_000_123, by: 'alice on 10.0.0.5', ...limits }
+  return edit({ key: 'tokens', do: 'add', digest: hashApiToken(text), record })
 }
 
-test('release 0.1.0 cannot find a restricted token, and cannot store it without its restrictions', async () => {
+test('a restricted token of 0.5.0 is found under its other digest, but never without its restrictions', async () => {
   const text = generateApiToken()
-  const stripped = generateApiToken()
   const reader = await asReader()
-  await addRestricted(text, { scopes: ['check'] })
+  await addRestricted(`restricted ${text}`, { scopes: ['check'] })
   expect(await readApiToken(reader, text)).toMatchObject({ scopes: ['check'] })
-  expect(await readNamedRecord(reader, apiTokenSetting, hashApiToken(text))).toBeUndefined()
-  await edit({ do: 'del', name: 'limited' })
-  await addRestricted(stripped, { scopes: ['check'] }, {})
-  expect(await readApiToken(reader, stripped)).toBeUndefined()
+  await edit({ key: 'tokens', do: 'del', name: 'limited' })
+  await addRestricted(`restricted ${text}`, {})
+  expect(await readApiToken(reader, text)).toBeUndefined()
 })
 
 test('a new token replaces an expired one of the same name', async () => {
@@ -112,24 +102,26 @@ test('token names are unique, and there are at most 100 tokens', async () => {
 test('a snapshot has a unique name, and is found by it', async () => {
   const buildSnapshot = (name: string, time: number) => ({ name, time, created: 7, by: 'alice on 10.0.0.5' })
   const snapshot = buildSnapshot('before-upgrade', 5)
-  expect(await edit({ do: 'add-moment', moment: snapshot })).toBe('OK')
-  expect(await edit({ do: 'add-moment', moment: buildSnapshot('before-upgrade', 6) })).toBe('TAKEN')
-  expect(await edit({ do: 'add-moment', moment: buildSnapshot('outage', 4) })).toBe('OK')
+  expect(await edit({ key: 'snapshots', do: 'add', record: snapshot })).toBe('OK')
+  expect(await edit({ key: 'snapshots', do: 'add', record: buildSnapshot('before-upgrade', 6) })).toBe(
+    'TAKEN',
+  )
+  expect(await edit({ key: 'snapshots', do: 'add', record: buildSnapshot('outage', 4) })).toBe('OK')
   const reader = await asReader()
   expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toEqual(snapshot)
   expect(await readNamedRecords(reader, snapshotSetting)).toMatchObject([{ name: 'outage' }, snapshot])
   expect(await readNamedRecords(reader, apiTokenSetting)).toEqual([])
-  expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('OK')
-  expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('UNKNOWN')
+  expect(await edit({ key: 'snapshots', do: 'del', name: 'before-upgrade' })).toBe('OK')
+  expect(await edit({ key: 'snapshots', do: 'del', name: 'before-upgrade' })).toBe('UNKNOWN')
   expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toBeUndefined()
 })
 
 test('a suppression is stored in full and is visible to readers', async () => {
   const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
-  expect(await edit({ do: 'add-suppression', suppression })).toBe('OK')
-  expect(await edit({ do: 'add-suppression', suppression })).toBe('TAKEN')
+  expect(await edit({ key: 'suppressions', do: 'add', record: suppression })).toBe('OK')
+  expect(await edit({ key: 'suppressions', do: 'add', record: suppression })).toBe('TAKEN')
   expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([suppression])
-  expect(await edit({ do: 'del-suppression', name: 'spare' })).toBe('OK')
+  expect(await edit({ key: 'suppressions', do: 'del', name: 'spare' })).toBe('OK')
   expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([])
 })
 
@@ -140,9 +132,9 @@ test('neither a network client nor a service can create a token', async () => {
   for (const login of [undefined, notifier, reader]) {
     const redis = await store.as(login)
     await expect(redis.call('FCALL', 'netq_token', 0, ...args)).rejects.toThrow()
-    await expect(redis.hset(keys.namedSetting(apiTokenSetting), 'x', 'y')).rejects.toThrow()
+    await expect(redis.hset(keys.control(apiTokenSetting.key), 'x', 'y')).rejects.toThrow()
   }
-  expect(await store.admin.exists(keys.namedSetting(apiTokenSetting))).toBe(0)
+  expect(await store.admin.exists(keys.control(apiTokenSetting.key))).toBe(0)
 })
 
 test('a restore neither revives nor removes tokens', async () => {
@@ -174,9 +166,9 @@ test('a restore does not bring backup recipients or sites', async () => {
 })
 
 test('an expired suppression frees its name and its slot', async () => {
-  await store.admin.del(keys.namedSetting(suppressionSetting))
+  await store.admin.del(keys.control(suppressionSetting.key))
   const suppress = (name: string, until = Date.now() + 3_600_000) =>
-    edit({ do: 'add-suppression', suppression: { name, check: 'bgp', created: 7, by: 'alice', until } })
+    edit({ key: 'suppressions', do: 'add', record: { name, check: 'bgp', created: 7, by: 'alice', until } })
   for (const name of ['monday', 'tuesday']) await suppress(name, 8)
   expect([await suppress('tuesday'), await suppress('tuesday')]).toEqual(['OK', 'TAKEN'])
   for (let i = 0; i < 99; i++) expect(await suppress(`s${i}`)).toBe('OK')

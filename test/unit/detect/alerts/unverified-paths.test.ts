@@ -15,7 +15,7 @@ const start = async (rules = []) => Object.assign(await Scenario.start(), { isDa
 const toSecond = (time) => (time === undefined ? 'now' : (time - NOW) / 1000)
 const listPeriods = ({ recorder }) =>
   [...recorder.getState().gaps.values()]
-    .filter(({ isUnverified }) => isUnverified)
+    .filter(({ reason }) => reason === 'unverified')
     .map(({ start, end, nodes }) => `${toSecond(start)} to ${toSecond(end)} ${nodes.names.toSorted()}`)
 const PAGE = expect.stringMatching(/^WARNING cannot verify leaf01 to leaf03: .*tun0/)
 

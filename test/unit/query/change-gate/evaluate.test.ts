@@ -207,8 +207,7 @@ describe('outages', () => {
   ])('with paths to %s that are unverified since %i: %s', async (end, start, verdict) => {
     const gap = {
       start,
-      reason: 'no-data',
-      isUnverified: true,
+      reason: 'unverified',
       focus: toNodeList([end]),
       nodes: toNodeList(['spine01', 'leaf01']),
     } as const

@@ -44,7 +44,7 @@ it('other code sends the master only what is no setting', () => {
 
 it.each(SECTIONS)('a restore takes the section $key from a backup', ({ hash, fields = [undefined] }) => {
   for (const field of fields)
-    expect(listRestoreItems().find((item) => item.key === `c:${hash}` && item.field === field)?.rule).toBe(
-      'adopt',
-    )
+    expect(
+      listRestoreItems().find((item) => item.key === `c:${hash}` && item.scalar?.name === field)?.rule,
+    ).toBe('adopt')
 })

@@ -48,10 +48,10 @@ test('the wait ends if the cts-auth of the master stays silent', async () => {
   expect(await findMaster(createController(replica(true), Infinity))).toBeUndefined()
 })
 
-test('a setting is saved although the report of the master was late', async () => {
+test('a change is saved although the report of the master was late', async () => {
   const peers = { writeSetting: vi.fn(async () => 'saved') }
   const view = async () => ({ self: SELF, formed: true, servers: [{ server: SELF, role: 'replica' }] })
   const deps = { self: SELF, controller: createController(replica(true), 1), peers, view }
-  expect(await settle(writeSetting(deps, 'probes', {}))).toBe('saved')
-  expect(peers.writeSetting).toHaveBeenCalledWith(MASTER, 'probes', {})
+  expect(await settle(writeSetting(deps, 'logins', {}))).toBe('saved')
+  expect(peers.writeSetting).toHaveBeenCalledWith(MASTER, 'logins', {})
 })

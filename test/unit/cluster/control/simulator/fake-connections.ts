@@ -16,7 +16,7 @@ const INFO_MS = 20
 
 /** Commands that are no steps: reads, and the heartbeat, which is not part of any operation. */
 const NO_STEP =
-  /^(INFO|ROLE|WAIT|CONFIG GET|ACL GETUSER|CLIENT LIST|FUNCTION LIST|FCALL netq_marker|SENTINEL (MASTER|MYID|SENTINELS|CONFIG GET))\b/
+  /^(INFO|ROLE|WAIT|CONFIG GET|ACL GETUSER|CLIENT LIST|HGET|FUNCTION LIST|FCALL netq_marker|SENTINEL (MASTER|MYID|SENTINELS|CONFIG GET))\b/
 
 type Command = readonly (string | number)[]
 type Service = 'redis' | 'sentinel'
@@ -53,6 +53,10 @@ class FakeConnection {
 
   publish(channel: string, message: string): Promise<unknown> {
     return this.call('PUBLISH', channel, message)
+  }
+
+  hget(key: string, field: string) {
+    return this.call('HGET', key, field)
   }
 
   multi() {

@@ -51,6 +51,9 @@ export function runRedisCommand(server: ModelServer, command: readonly string[])
       return runConfigCommand(server, command)
     case 'CLIENT':
       return runClientCommand(server, command)
+    // The model's store has the newest format, which a new store does not record.
+    case 'HGET':
+      return second === 'format' ? null : rejectUnknown(server, command)
     case 'FUNCTION':
       if (first === 'LIST') return redis.data.library ? [['library_code', redis.data.library]] : []
       return write(server, { library: command[3]!, prefix: server.daemon!.keys.secrets.prefix })
@@ -82,8 +85,6 @@ function callFunction(server: ModelServer, name: string, args: readonly string[]
     }
     case 'netq_restore':
       return runRestoreStep(server, args)
-    case 'netq_names':
-      return {}
     default:
       return rejectUnknown(server, ['FCALL', name])
   }

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { CheckConditions } from '../../../../src/detect/alerts/checks/check-conditions.ts'
-import { listOutageNodes } from '../../../../src/detect/definitions/alerts/earlier-releases.ts'
-import { parseAlertMember } from '../../../../src/store/read/alerts.ts'
+import { parseOutageRows } from '../../../../src/detect/definitions/outages/outage-rows.ts'
+import { migrateAlertMember } from '../../../../src/store/migrations/alert-conditions.ts'
 
-const load = (condition: object) => parseAlertMember(JSON.stringify({ alertId: '1', condition })).condition
+const migrate = (member: object) => JSON.parse(migrateAlertMember(JSON.stringify(member)))
+const load = (condition: object) => migrate({ alertId: '1', condition }).condition
 
 const DUPLICATE = {
   key: 'addresses\tDuplicates\tleaf01\t10.0.0.1/32 default lo',
@@ -56,8 +57,16 @@ test.for([
   expect(load({ source: 'event', diagnosis: { kind, object } }).diagnosis).toEqual({ kind, object, ...facts })
 })
 
+test('an accepted member gets its alert back, whichever release has stored it', () => {
+  const accepted = { alertId: '7', isAccepted: true, condition: { source: 'event' } }
+  expect(migrate({ alertId: '', acceptedIn: '7', condition: accepted.condition })).toEqual(accepted)
+  expect(migrate(accepted)).toEqual(accepted)
+})
+
 test('only an outage of 0.3.0 has its nodes in its title', () => {
   const outage = { title: 'leaf01 swp51 to spine01 swp1 is down' }
-  expect(listOutageNodes(outage as never)).toContain('spine01')
-  expect(listOutageNodes({ ...outage, namedNodes: [] } as never)).toEqual([])
+  const listNodes = (row: object) =>
+    parseOutageRows([['outage a', JSON.stringify(row)]]).outages.get('a').namedNodes
+  expect(listNodes(outage)).toContain('spine01')
+  expect(listNodes({ ...outage, namedNodes: [] })).toEqual([])
 })

@@ -1,0 +1,47 @@
+import type { Redis } from 'ioredis'
+import { buildStoreKeys, STORE_FORMAT_VERSION } from '../client/keys.ts'
+import { type RedisCommand, replaceLuaLibrary } from '../client/lua-library.ts'
+import { applyMigrations, listMigrations } from './index.ts'
+import type { HashFields } from './migration.ts'
+import { readOldFormat, readStoredHashes } from './read.ts'
+
+/** The heartbeat and the alert engine each write about once a second, and an attempt takes milliseconds. */
+const MAX_ATTEMPTS = 20
+
+/**
+ * Converts a master's store, or a loaded backup, to the newest format. The converted keys, the new library
+ * and the format number are one transaction, so the append-only file and each replica have all or none of it.
+ * @param admin a connection that nothing else uses, because another transaction would end the WATCH
+ */
+export async function migrateStore(admin: Redis, prefix: string): Promise<void> {
+  const keys = buildStoreKeys(prefix)
+  const store = { redis: admin, keys }
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const format = await readOldFormat(store)
+    if (format === undefined) return
+    const migrations = listMigrations(format)
+    const names = [...new Set(migrations.flatMap(({ hashes }) => hashes))]
+    await admin.watch(keys.cluster, ...names.map(keys.control))
+    const stored = await readStoredHashes(store, names)
+    const migrated = applyMigrations(migrations, stored)
+    const isCommitted = await replaceLuaLibrary(admin, prefix, [
+      ...names.flatMap((name) => listHashWrites(keys.control(name), stored[name]!, migrated[name]!)),
+      ...migrations.flatMap(({ luaFunction }): RedisCommand[] =>
+        luaFunction ? [['FCALL', luaFunction, '0']] : [],
+      ),
+      ['HSET', keys.cluster, 'format', STORE_FORMAT_VERSION],
+    ])
+    if (isCommitted) return
+  }
+  throw new Error(`the store changed during each of ${MAX_ATTEMPTS} attempts`)
+}
+
+/** Lists the commands that turn one content of a hash into another. */
+function listHashWrites(key: string, before: HashFields, after: HashFields): RedisCommand[] {
+  const removed = Object.keys(before).filter((field) => !Object.hasOwn(after, field))
+  const changed = Object.entries(after).filter(([field, value]) => before[field] !== value)
+  return [
+    ...removed.map((field): RedisCommand => ['HDEL', key, field]),
+    ...changed.map(([field, value]): RedisCommand => ['HSET', key, field, value]),
+  ]
+}
