@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { netqFileSchema, readNetqConfig } from '../../src/base/config/netq-yml.ts'
-import { LEGACY_SECTIONS } from '../../src/base/config/yaml-validation.ts'
+import { NVIDIA_SECTIONS } from '../../src/base/config/yaml-validation.ts'
 import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../src/notifier/config/parse.ts'
 import { notifierFileSchema } from '../../src/settings/notifier/schema.ts'
@@ -38,8 +38,7 @@ export async function renderConfigurationPage(): Promise<string> {
     prose(`netq reads \`/etc/netq/netq.yml\`, and then \`/etc/netq/config.d/*.yml\` in name order. A later file
       overrides an earlier one key by key. Every file and every section is optional. An unknown key or an
       invalid value is an error, which is reported with its file and line. [YAML files](yaml.md) describes the
-      accepted file names and spellings, the names that a node upgraded from 0.1.0 ignores, and how a
-      \`netq.yml\` of NVIDIA NetQ is read.
+      accepted file names and spellings, and how a \`netq.yml\` of NVIDIA NetQ is read.
 
       The \`netq config\` [commands](cli.md) edit the agent and notifier sections for you. Cluster membership,
       limits, history retention and tokens are not in these files: set them with \`netq set\` and \`netq add\`.
@@ -75,7 +74,7 @@ function renderSection(
  */
 function listParserKeys(): Map<string, z.ZodType> {
   const keys = [netqFileSchema(z), notifierFileSchema(z)].flatMap((schema) => listKeys(schema, ''))
-  return new Map(keys.filter(([key]) => !LEGACY_SECTIONS.includes(key)))
+  return new Map(keys.filter(([key]) => !NVIDIA_SECTIONS.includes(key)))
 }
 
 function listKeys(wrapped: z.ZodType, prefix: string): [string, z.ZodType][] {

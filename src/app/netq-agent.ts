@@ -16,7 +16,6 @@ import { RetransmissionSource } from '../agent/sockets/retransmission-source.ts'
 import { SocketSource } from '../agent/sockets/socket-source.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { readNetqConfig } from '../base/config/netq-yml.ts'
-import { recordFileNamePolicy } from '../base/config/yaml-files.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../base/platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../base/platform/log.ts'
 import { toVrfDevice } from '../base/platform/native/vrf.ts'
@@ -40,11 +39,6 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     const { agent: config, userCommands, warnings } = await readNetqConfig(paths)
     for (const warning of warnings) log.warning(warning)
     logLevel(config.logLevel)
-    try {
-      recordFileNamePolicy(paths)
-    } catch (error) {
-      log.warning(`cannot write ${paths.fileNamePolicy}: ${errorMessage(error)}`)
-    }
     const vrf = toVrfDevice(config.vrf)
     const masterClock = new MasterClock()
     const createSource = (rows: RowSink, samples: SampleSink) => {

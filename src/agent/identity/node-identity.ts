@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { deriveAgentLogin } from '../../access/definitions/agent-login.ts'
 import { deriveReadCredential, formatNodeIdentity } from '../../access/definitions/read-access.ts'
-import { recordFileNamePolicy } from '../../base/config/yaml-files.ts'
 import { replaceFileForServiceGroup } from '../../base/platform/accounts.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -35,8 +34,6 @@ export class NodeIdentityPublisher {
     const text = secret ? `${identity}\n${deriveAgentLogin(secret).readKey}` : identity
     if (text === this.published) return
     try {
-      // The identity file would otherwise make a node from release 0.1.0 look as if it had run 0.2.0.
-      recordFileNamePolicy(paths)
       replaceFileForServiceGroup(paths, paths.nodeIdentity, `${text}\n`)
       this.published = text
     } catch (error) {

@@ -9,7 +9,6 @@ import { authorizeRoutes } from '../../access/auth/authorize.ts'
 import { CallerResolver } from '../../access/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../access/auth/login.ts'
 import { registerSsoLoginRoutes } from '../../access/auth/sso/login.ts'
-import { selectCheckFiles } from '../../base/config/yaml-files.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../../base/http/connection-limiter.ts'
 import { readAdminGroupId } from '../../base/platform/accounts.ts'
 import { takeActivationSockets } from '../../base/platform/daemon/sd-notify.ts'
@@ -149,7 +148,7 @@ function registerSettingsRoutes(
   const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())
-  const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
+  const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCustomCheckRoute(api, settingsDeps, customChecks)
   registerConfigurationRoutes(api, { ...settingsDeps, audit, log })

@@ -2,7 +2,7 @@ import { realpathSync, statSync } from 'node:fs'
 import { replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { LEGACY_SERVER_KEYS } from './legacy-netq-yml.ts'
+import { NVIDIA_SERVER_KEYS } from './nvidia-netq-yml.ts'
 import { readUserTextIfExists } from './text-decoding.ts'
 import { YamlEditor } from './yaml/editing.ts'
 import { ConfigError, parseYamlFile } from './yaml-validation.ts'
@@ -20,7 +20,7 @@ export function writeAgentServers(
   paths: InstallPaths,
   { servers, port, vrf }: AgentServers,
 ): Promise<boolean> {
-  return writeAgentKeys(paths, { servers, port, vrf }, LEGACY_SERVER_KEYS)
+  return writeAgentKeys(paths, { servers, port, vrf }, NVIDIA_SERVER_KEYS)
 }
 
 /** Enables or disables the sampling of interface counters. */

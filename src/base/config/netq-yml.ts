@@ -12,11 +12,11 @@ import {
   MAX_REPORTED_LABEL_BYTES,
 } from '../text/net/labels.ts'
 import { parseDuration } from '../text/parse/time.ts'
-import { omitLegacyServer, readLegacyServers } from './legacy-netq-yml.ts'
+import { omitNvidiaServer, readNvidiaServers } from './nvidia-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
 import { normalizeSpaces, readUserTextIfExists } from './text-decoding.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
-import { selectConfigFiles } from './yaml-files.ts'
+import { listConfigFiles } from './yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -84,9 +84,8 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const stats: Section<'netq-stats'> = {}
   const backup: Section<'netq-backup'> = {}
   let userCommands: readonly UserCommand[] = []
-  const { files, ignored } = selectConfigFiles(paths)
-  const warnings = [...ignored]
-  for (const path of files) {
+  const warnings: ConfigIssue[] = []
+  for (const path of listConfigFiles(paths)) {
     const text = readUserTextIfExists(path)
     if (text === undefined) continue
     const read = await readConfigFile(path, text, schema, z).catch((error: unknown) => {
@@ -94,12 +93,12 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       issues.push(...error.issues)
     })
     if (!read) continue
-    const { parsed, legacy } = read
-    issues.push(...legacy.issues)
+    const { parsed, nvidia } = read
+    issues.push(...nvidia.issues)
     warnings.push(...parsed.warnings)
-    const result = schema.safeParse(omitLegacyServer(parsed))
+    const result = schema.safeParse(omitNvidiaServer(parsed))
     if (result.success) {
-      Object.assign(agent, legacy.keys, result.data['netq-agent'])
+      Object.assign(agent, nvidia.keys, result.data['netq-agent'])
       Object.assign(stats, result.data['netq-stats'])
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
@@ -137,7 +136,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
 
 async function readConfigFile(path: string, text: string, schema: z.ZodType, zod: typeof z) {
   const parsed = await parseYamlFile(path, text, schema)
-  return { parsed, legacy: readLegacyServers(parsed, zod, serverSchemas(zod)) }
+  return { parsed, nvidia: readNvidiaServers(parsed, zod, serverSchemas(zod)) }
 }
 
 function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {

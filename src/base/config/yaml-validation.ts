@@ -21,14 +21,14 @@ export type NotifierSection = (typeof NOTIFIER_SECTIONS)[number]
 export const isNotifierSection = (name: string): name is NotifierSection =>
   NOTIFIER_SECTIONS.some((known) => known === name)
 
-/** Sections of NetQ's own netq.yml. legacy-netq-yml.ts reads, ignores or rejects them. */
-export const LEGACY_SECTIONS: readonly string[] = ['backend', 'docker', 'netqd', 'netq-cli', 'netq-commands']
+/** Sections of NetQ's own netq.yml. nvidia-netq-yml.ts reads, ignores or rejects them. */
+export const NVIDIA_SECTIONS: readonly string[] = ['backend', 'docker', 'netqd', 'netq-cli', 'netq-commands']
 
 /** Schema of a config file that validates the given sections and accepts the other known ones unchecked. */
 export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
   const names = ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands']
   const known = Object.fromEntries(
-    [...names, ...LEGACY_SECTIONS].map((name) => [name, zod.unknown().optional()]),
+    [...names, ...NVIDIA_SECTIONS].map((name) => [name, zod.unknown().optional()]),
   )
   return strictMappingSchema(
     zod,

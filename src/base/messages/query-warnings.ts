@@ -374,7 +374,7 @@ export const queryWarnings = defineCatalog({
   'config-ignored': defineMessage(
     hostSample({}),
     (f) =>
-      `IGNORED: a configuration file or a YAML tag has no effect on ${formatHostnames(f)}. For the file and the fix, run on the node: netq config show agent. This warning ends when the agent restarts without it.`,
+      `IGNORED: a YAML tag in the configuration has no effect on ${formatHostnames(f)}. For the file and the fix, run on the node: netq config show agent. This warning ends when the agent restarts without it.`,
   ),
   /** A second agent claims the hostname of an enrolled host. */
   'name-asked-for': defineMessage(

@@ -8,8 +8,6 @@ export function resolvePaths(root: string) {
     root,
     netqConfig: under('etc/netq/netq.yml'),
     netqConfigDir: under('etc/netq/config.d'),
-    /** Which YAML file names this node reads; see base/config/yaml-files.ts. */
-    fileNamePolicy: under('var/lib/netq/config-file-names'),
     /** NETQ_ADDRESS and NETQ_BIND_ADDRESS of a server. Written by the operator. */
     serverDefaults: under('etc/default/netq-ts'),
     /** Custom checks. */

@@ -13,7 +13,7 @@ import {
 } from '../../base/config/netq-yml-edit.ts'
 import { writeNodeApiToken } from '../../base/config/node-api-token.ts'
 import { validateServerList } from '../../base/config/server-list-validation.ts'
-import { selectConfigFiles } from '../../base/config/yaml-files.ts'
+import { listConfigFiles } from '../../base/config/yaml-files.ts'
 import { ConfigError } from '../../base/config/yaml-validation.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { createSupervisor, type ServiceName } from '../../base/platform/daemon/supervisor.ts'
@@ -292,8 +292,8 @@ async function reportEffectiveServers(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
   if (isEffective) return EXIT_STATUS.success
-  const overrides = selectConfigFiles(paths)
-    .files.filter((path) => path !== paths.netqConfig)
+  const overrides = listConfigFiles(paths)
+    .filter((path) => path !== paths.netqConfig)
     .join(', ')
   return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
 }

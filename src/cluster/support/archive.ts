@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readUserTextIfExists } from '../../base/config/text-decoding.ts'
-import { selectConfigFiles } from '../../base/config/yaml-files.ts'
+import { listConfigFiles } from '../../base/config/yaml-files.ts'
 import { parseYamlFile } from '../../base/config/yaml-validation.ts'
 import { commitTempFile } from '../../base/platform/files.ts'
 import { collectSupportFiles, type SupportContext } from './collect.ts'
@@ -17,9 +17,7 @@ import { SecretRedactor } from './redact.ts'
 export async function createSupportArchive(context: SupportContext, name: string): Promise<string> {
   const { paths } = context
   const redactor = new SecretRedactor(context.secrets)
-  // The archive includes the ignored files too.
-  const { files, ignored } = selectConfigFiles(paths)
-  for (const path of [...files, ...ignored.map((issue) => issue.path)]) {
+  for (const path of listConfigFiles(paths)) {
     const text = readUserTextIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
     if (parsed) redactor.learnFrom(parsed.value)

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
@@ -99,38 +99,26 @@ function write(path: string, text: string): void {
   writeFileSync(path, text)
 }
 
-it('a server names the check file and the proxy variable that it ignores', async () => {
+it('a server names the YAML tag and the proxy variable that it ignores', async () => {
   const { paths } = cluster.getServer('ts02')
-  write(paths.fileNamePolicy, 'strict\n')
-  write(join(paths.checks, 'old.YML'), 'table: link\nmust: {state: up}\nmessage: a link is down\n')
-  await waitForOutput('ts02', 'checks', /^Warning: .*old\.YML: ignored, .*\nNo custom checks are defined/)
+  write(join(paths.checks, 'up.yml'), 'table: link\nmust: {state: up}\nmessage: !unsafe a link is down\n')
+  await waitForOutput('ts02', 'checks', /^Warning: .*up\.yml.*tag !unsafe/m)
   write(paths.notifierProxyEnvironment, '{"https_proxy":"socks5://127.0.0.1:1"}')
   await waitForOutput('ts02', 'notifier', /^Warning: HTTPS_PROXY .* connect directly/m)
 })
 
-it('a node from 0.1.0 does not apply a leftover file, and says so there and on the servers', async () => {
+it('a node that ignores a YAML tag says so there and on the servers', async () => {
   const node = resolvePaths(join(cluster.folder, 'node'))
-  const marker = join(node.root, 'ran')
-  write(node.agentState, '{"id":"a1","configured":[],"learned":[],"cluster":""}')
   write(node.netqConfig, `netq-agent:\n  servers: [${cluster.addresses}]\n  hostname: !unsafe leaf01\n`)
-  const commands = [{ service: 'misc', commands: [{ period: 60, key: 'old', command: `touch ${marker}` }] }]
-  write(join(node.netqConfigDir, 'old.yaml'), JSON.stringify({ 'user-commands': commands }))
   onTestFinished(() => createChildProcessSupervisor(node).stop('netq-agent'))
   const program = join(import.meta.dirname, '../../../dist/netq.cjs')
   const env = { ...process.env, NETQ_ROOT: node.root, NETQ_DEMO: '' }
-  const restart = () =>
-    promisify(execFile)(process.execPath, [program, 'config', 'restart', 'agent'], { env })
-
-  // The second start finds the files that only later releases write.
-  for (const _ of [1, 2])
-    expect((await restart()).stderr).toMatch(/^Warning: .*old\.yaml: ignored, .*\nWarning: .*tag !unsafe/)
+  const { stderr } = await promisify(execFile)(process.execPath, [program, 'config', 'restart', 'agent'], {
+    env,
+  })
+  expect(stderr).toMatch(/^Warning: .*tag !unsafe/)
   await until('the servers name the node', async () =>
     /^IGNORED: .* on leaf01\./m.test((await cluster.netq('ts01', 'show', 'agents')).err),
   )
-  expect(readFileSync(node.logs['netq-agent'], 'utf8')).toMatch(/WARNING: .*old\.yaml: ignored/)
-  expect(existsSync(marker)).toBe(false)
-
-  write(node.fileNamePolicy, 'all\n')
-  await restart()
-  await until('the command has run', () => existsSync(marker))
+  expect(readFileSync(node.logs['netq-agent'], 'utf8')).toMatch(/WARNING: .*tag !unsafe/)
 })

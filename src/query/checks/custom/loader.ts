@@ -1,10 +1,6 @@
 import { basename } from 'node:path'
 import { readUserTextIfExists, straightenCode } from '../../../base/config/text-decoding.ts'
-import {
-  listYamlFiles,
-  YAML_EXTENSION_PATTERN,
-  type YamlFileSelection,
-} from '../../../base/config/yaml-files.ts'
+import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../base/config/yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -33,31 +29,25 @@ const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dash
  */
 export class CustomCheckLoader {
   private readonly directory: string
-  private readonly selectFiles: () => YamlFileSelection
   private cache: { readonly key: string; readonly load: Promise<CustomCheck[]> } | undefined
   private ignored: ConfigIssue[] = []
 
-  /** @param selectFiles by default, selects all YAML files in the directory */
-  constructor(
-    directory: string,
-    selectFiles = (): YamlFileSelection => ({ files: listYamlFiles(directory), ignored: [] }),
-  ) {
+  constructor(directory: string) {
     this.directory = directory
-    this.selectFiles = selectFiles
   }
 
-  /** The ignored files and YAML tags of the last load, and what can never match, one line each. */
+  /** The ignored YAML tags of the last load, and what can never match, one line each. */
   get warnings(): string[] {
     return this.ignored.map(formatIssue)
   }
 
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async load(): Promise<CustomCheck[]> {
-    const { files, ignored } = this.selectFiles()
+    const files = listYamlFiles(this.directory)
     const texts = files.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
-    const key = JSON.stringify([files, ignored, texts])
+    const key = JSON.stringify([files, texts])
     if (this.cache?.key !== key) {
-      this.ignored = [...ignored]
+      this.ignored = []
       this.cache = { key, load: parseChecks(this.directory, files, texts, this.ignored) }
     }
     return this.cache.load

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { readNetqConfig } from '../../../../src/base/config/netq-yml.ts'
-import { selectCheckFiles } from '../../../../src/base/config/yaml-files.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
@@ -20,7 +19,7 @@ const LOADERS: Record<string, (path: string, root: string) => Promise<unknown>> 
   async checks(path, root) {
     const paths = resolvePaths(root)
     cpSync(path, paths.checks, { recursive: true })
-    const loader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
+    const loader = new CustomCheckLoader(paths.checks)
     return { checks: await loader.load(), warnings: loader.warnings }
   },
   async notifier(path) {

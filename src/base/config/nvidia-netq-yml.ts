@@ -9,7 +9,7 @@ import {
 } from './yaml-validation.ts'
 
 /** The keys in which NetQ named the servers. `netq config add|del server` replaces them. */
-export const LEGACY_SERVER_KEYS = [['backend'], ['netq-agent', 'server']] as const
+export const NVIDIA_SERVER_KEYS = [['backend'], ['netq-agent', 'server']] as const
 
 interface ServerKeys {
   servers?: string[] | undefined
@@ -29,7 +29,7 @@ const UNSUPPORTED_SECTIONS = {
 }
 
 /** Reads `backend` of NetQ 1.x and `netq-agent.server` of later releases as keys of `netq-agent`. */
-export function readLegacyServers(
+export function readNvidiaServers(
   file: ParsedYamlFile,
   zod: typeof z,
   { servers, port, vrf }: ServerSchemas,
@@ -82,7 +82,7 @@ export function readLegacyServers(
 }
 
 /** Returns the file's values without `netq-agent.server`, which the current schema does not know. */
-export function omitLegacyServer({ value }: ParsedYamlFile): Record<string, unknown> {
+export function omitNvidiaServer({ value }: ParsedYamlFile): Record<string, unknown> {
   const { server, ...agent } = Object(value['netq-agent'])
   return server === undefined ? value : { ...value, 'netq-agent': agent }
 }
