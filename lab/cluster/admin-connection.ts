@@ -1,5 +1,4 @@
 import type { Redis } from 'ioredis'
-import { readSecrets } from '../../src/base/config/secrets.ts'
 import { connectAsAdmin } from '../../src/store/client/admin-connection.ts'
 import type { LabServer } from './server.ts'
 
@@ -8,9 +7,9 @@ export const LAB_TIMEOUTS = { connectMs: 30_000, commandMs: 60_000 }
 
 /** Connects to a server's Redis or Sentinel as administrator. The caller must disconnect. */
 export function openAdminConnection(
-  { paths, address }: LabServer,
+  { paths }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',
   timeouts: Partial<typeof LAB_TIMEOUTS> = LAB_TIMEOUTS,
 ): Promise<Redis> {
-  return connectAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, timeouts)
+  return connectAsAdmin(paths, service, timeouts)
 }

@@ -10,9 +10,7 @@ import {
 /** The request header in which a node names its host: `<hostname>`, or `<hostname> <credential>`. */
 export const NODE_IDENTITY_HEADER = 'netq-node'
 
-/**
- * The header with the node's read key (agent-login.ts), which older servers would not accept in the other.
- */
+/** The header with the node's read key (agent-login.ts). */
 export const NODE_KEY_HEADER = 'netq-node-key'
 
 /** What a node's netqd presents with a query. An agent without a secret has no credential. */

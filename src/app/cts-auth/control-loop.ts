@@ -34,7 +34,6 @@ import { RedisDataGuard } from '../../cluster/redis/data-guard.ts'
 import { DiskFlusher } from '../../cluster/redis/disk-flusher.ts'
 import { RedisFileHandover } from '../../cluster/redis/file-handover.ts'
 import { UnsavedDataTracker } from '../../cluster/redis/unsaved-data.ts'
-import { hasAdminSocket } from '../../store/client/admin-connection.ts'
 import { VERSION } from '../../version.ts'
 import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
 
@@ -220,7 +219,7 @@ async function resetAdminPassword(
 ): Promise<string> {
   const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
-    if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
+    if (!(await services.running(service))) continue
     log.warning(`the admin password (${paths.adminPassword}) is lost; restarting ${service} with a new one`)
     await services.stop(service)
   }

@@ -28,8 +28,6 @@ export interface ClusterSecrets {
   readonly notifier: string
   readonly replica: string
   readonly sentinel: string
-  /** Cluster-wide admin password of protocol 1, in which every server administered its peers' Redis. */
-  readonly legacyAdmin: string
 }
 
 /** The secrets for unprivileged services. They cannot be used to join, replicate, monitor or administer. */
@@ -52,7 +50,6 @@ export function deriveSecrets(firstKey: string, keyring?: Keyring): ClusterSecre
     notifier: derive('notifier'),
     replica: derive('replica'),
     sentinel: derive('sentinel'),
-    legacyAdmin: derive('admin'),
   }
 }
 
@@ -64,8 +61,7 @@ export const derivePollerPassword = ({ notifier }: ServiceSecrets): string =>
 export function ensureSecrets(paths: InstallPaths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
   if (!secrets) return generateSecrets(paths, warn)
-  // The services' file may be missing (the first build of 0.1.0) or outdated (a crash between the two
-  // writes).
+  // After a crash between the two writes, the services' file is missing or outdated.
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
   if (!stored || formatServiceSecrets(stored) !== formatServiceSecrets(secrets))
     writeServiceSecrets(paths, secrets, warn)

@@ -29,7 +29,7 @@ export interface QueryRequest {
   readonly args: Readonly<Record<string, string | true>>
   /** Requests compact JSON on one line, for clients that are programs. */
   readonly inOneLine?: true
-  /** Requests one page of a table's rows. Older servers ignore it, and return all rows. */
+  /** Requests one page of a table's rows. */
   readonly page?: { readonly limit: number; readonly cursor?: string }
   /**
    * The sites to ask: `all`, or names separated by commas. Send it with `toWireRequest`
@@ -81,8 +81,8 @@ export interface AgentStatusFile {
   readonly sentence: string
   /** The servers in use: the list from the cluster, or else the configured one. */
   readonly servers: readonly string[]
-  /** The servers configured at startup. Absent if an older agent is still running. */
-  readonly configured?: readonly string[]
+  /** The servers configured at startup. */
+  readonly configured: readonly string[]
   /** The time of the master's last reply. Absent if there is no master. */
   readonly heard?: number
   /** The result and time of the latest probe of each other server, by address. */

@@ -17,7 +17,7 @@ export interface Route {
   /** Other releases and scripts call it, so it never changes. */
   readonly path: string
   /**
-   * Validates the body before the handler runs. It must accept what older releases send, and may leave out
+   * Validates the body before the handler runs. It must accept what the last release sends, and may leave out
    * `RequestFlags`.
    */
   schema?(zod: Zod): z.ZodType

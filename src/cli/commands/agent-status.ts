@@ -74,7 +74,7 @@ export function listAgentWarnings(
   const lines: string[] = []
   if ([...status.servers].sort().join() !== [...servers].sort().join()) {
     const reason =
-      status.configured?.join() === servers.join()
+      status.configured.join() === servers.join()
         ? 'this list was learned from the cluster and is also used for queries'
         : 'the configuration changed after the agent started. Run: netq config restart agent'
     lines.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${reason}`)

@@ -16,8 +16,6 @@ export const backUpRoute = {
 
 export const showBackupsRoute = { path: '/v1/backups/show', role: 'anyone' } satisfies AdminRoute
 
-// Each kind of restore has a route, because an older cts-auth would ignore an option and replace the data.
-
 export const restoreDataRoute = {
   path: '/v1/restore',
   role: 'administrator',

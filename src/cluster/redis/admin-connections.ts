@@ -62,14 +62,13 @@ export class AdminConnections {
     this.boundAddress = getBoundAddress({ address, bindAddress })
     this.paths = paths
     const createWatchedConnection = (service: 'redis' | 'sentinel') =>
-      new LocalRedisConnection(secrets, async (secrets) => {
-        const redis = await connectAsAdmin({ paths, address, secrets }, service, TIMEOUTS)
+      new LocalRedisConnection(secrets, async () => {
+        const redis = await connectAsAdmin(paths, service, TIMEOUTS)
         return redis.once('end', onLost)
       })
     this.toRedis = createWatchedConnection('redis')
     this.toSentinel = createWatchedConnection('sentinel')
-    this.connectWithLongTimeout = () =>
-      connectAsAdmin({ paths, address, secrets: secrets() }, 'redis', LONG_TIMEOUTS)
+    this.connectWithLongTimeout = () => connectAsAdmin(paths, 'redis', LONG_TIMEOUTS)
     this.toRedisSlow = new LocalRedisConnection(secrets, this.connectWithLongTimeout)
   }
 

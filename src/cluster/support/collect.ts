@@ -85,7 +85,7 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const redis = (...argv: string[]) =>
     callRedis(connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? ''), argv)
   const sentinel = (...argv: string[]) =>
-    callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
+    callRedis(connectAsAdmin(paths, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
     capture('cluster/servers.json', () => cts(showServersRoute, { json: true })),
     capture('cluster/config.json', () => cts(showServerConfigRoute, { json: true })),

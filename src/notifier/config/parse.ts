@@ -83,7 +83,7 @@ async function parseNotifierFile(path: string, text: string) {
 
 const STRICT_ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/
 
-/** Rewrites values in place to spellings that every release accepts, because older servers read the store. */
+/** Rewrites values in place to the one spelling that the store holds. */
 function normalizeSpellings(file: ParsedYamlFile): void {
   for (const [, silence] of getEntries(file, 'notifier-silences')) {
     const until = String(silence.until)

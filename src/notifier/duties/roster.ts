@@ -143,7 +143,7 @@ export class DutyRoster {
       if (seat && mustAskMaster()) await this.act(seat, duties)
       else masters.follow(undefined)
     } catch (error) {
-      // In a write outage no holder has a pulse. A master of release 0.4.0 lacks the functions.
+      // In a write outage no holder has a pulse.
       for (const duty of duties) duty.observePulse(undefined, getTime())
       const problem = `cannot take or keep a duty: ${errorMessage(error)}`
       if (problem !== this.lastProblem) log.info(problem)

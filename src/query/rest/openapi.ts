@@ -147,7 +147,7 @@ function buildAlertPaths(): object {
         200: { description: 'The change is replicated.', content: { 'application/json': { schema } } },
         ...problemResponseRefs,
         404: buildProblemResponse('Unknown alert.'),
-        409: buildProblemResponse('The alert is pending or resolved, or a server runs an older release.'),
+        409: buildProblemResponse('The alert is pending or resolved.'),
         413: buildProblemResponse('The body is too large.'),
       },
     }

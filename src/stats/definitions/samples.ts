@@ -14,7 +14,7 @@ import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
 import type { CounterValues } from './counter-increases.ts'
 import { type PacketSample, parsePacketReadings, READINGS_PER_SAMPLE, TICK_MS } from './packet-counts.ts'
 
-/** The kernel's cumulative counters of an interface. Agents of older releases omit the optional fields. */
+/** The kernel's cumulative counters of an interface. Samples stored by older releases lack the optional fields. */
 export interface InterfaceSample extends CounterValues {
   /** How often the carrier went up or down. A flap counts twice. */
   readonly carrier_changes?: number | undefined
@@ -58,7 +58,7 @@ export interface DiskSample {
   readonly isReadOnly?: boolean
   /** Undefined if the filesystem has no fixed number of inodes. */
   readonly inodePercent?: number | undefined
-  /** True if it is read-only but should be writable. Agents of older releases cannot tell. */
+  /** True if it is read-only but should be writable. Samples stored by older releases lack it. */
   readonly hasFailed?: boolean
 }
 

@@ -9,8 +9,6 @@ export const SENTINEL_MASTER_NAME = 'netq'
  * Clients on the network use Redis' `default` user, which has no password.
  */
 export const ADMIN_USER = 'netq-local'
-/** The administrator in protocol 1: reachable over the network, with one password per cluster. */
-export const LEGACY_ADMIN_USER = 'netq-admin'
 export const READER_USER = 'netq-reader'
 export const REPLICA_USER = 'netq-replica'
 export const SENTINEL_USER = 'netq-sentinel'

@@ -211,11 +211,7 @@ local function save_last_seq(writer)
   if writer.applied == 0 then return end
   call('HSET', writer.key, 'mark', int(writer.last_seq), 'seen', writer.now_text, 'heard', writer.cluster[7] or '',
     'complete', int(writer.complete))
-  if writer.applied > 1 and can_count(writer.key) then
-    call('INCRBY', DATA .. 'applied', int(writer.applied))
-  else
-    for _ = 1, writer.applied do call('INCR', DATA .. 'applied') end
-  end
+  call('INCRBY', DATA .. 'applied', int(writer.applied))
 end
 
 -- netq_push host session [prev seq agent-time "resent"|"" payload]...

@@ -19,12 +19,6 @@ local function call_chunked(command, key, values)
   return sum
 end
 
--- Checks whether the caller may run HLEN, SCARD and INCRBY. A Redis that an earlier release started keeps an
--- ACL without them until it is restarted.
-local function can_count(key)
-  return redis.acl_check_cmd('HLEN', key)
-end
-
 -- Returns the stored value of each key that the batch names in a table, or false if there is none.
 local function read_rows(state, tbl, batch)
   local changes, rows, keys, n = batch.changes, {}, {}, 0
@@ -97,8 +91,8 @@ end
 -- Returns the stored keys that a completed full sync did not list, and the number of stored keys.
 local function find_missing_keys(t)
   -- Every key in the set is stored, so equal sizes mean that none is missing.
-  local count = can_count(t.state) and call('HLEN', t.state)
-  if count and count == call('SCARD', t.sync) then return {}, count end
+  local count = call('HLEN', t.state)
+  if count == call('SCARD', t.sync) then return {}, count end
   local present, missing = {}, {}
   for _, key in ipairs(call('SMEMBERS', t.sync)) do present[key] = true end
   local stored = call('HKEYS', t.state)

@@ -32,7 +32,7 @@ export async function readDutyTexts(
   return new Map(await Promise.all(names.map(readText)))
 }
 
-/** Lists the duties under the current master. There are none under a master of release 0.4.0 or earlier. */
+/** Lists the duties under the current master. */
 export async function readDuties(store: StoreHandle): Promise<DutyStatus[]> {
   const [fields, info] = await Promise.all([
     store.redis.hkeys(store.keys.cursors),

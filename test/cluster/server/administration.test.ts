@@ -5,13 +5,7 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readAdminPassword, readSecrets } from '../../../src/base/config/secrets.ts'
 import { readFileIfExists } from '../../../src/base/platform/files.ts'
 import { listBackups } from '../../../src/cluster/backup/files.ts'
-import {
-  ADMIN_USER,
-  LEGACY_ADMIN_USER,
-  NOTIFIER_USER,
-  REDIS_PORT,
-} from '../../../src/store/client/constants.ts'
-import { callAsAdmin } from '../../support/admin.ts'
+import { ADMIN_USER, NOTIFIER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { runOn } from '../../support/backups.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
@@ -28,7 +22,7 @@ afterAll(() => cluster.end())
 
 const names = ['ts01', 'ts02', 'ts03']
 /** Matches a CLIENT LIST line of an administrator connected over the network. */
-const OVER_NETWORK = new RegExp(`^.* addr=[0-9.]+:\\d+ .* user=(${ADMIN_USER}|${LEGACY_ADMIN_USER}) .*$`, 'm')
+const OVER_NETWORK = new RegExp(`^.* addr=[0-9.]+:\\d+ .* user=${ADMIN_USER} .*$`, 'm')
 
 /**
  * Polls the clients of Redis and Sentinel on these servers.
@@ -91,15 +85,9 @@ test('gives each server its own administrator password', async () => {
     expect(statSync(dirname(paths.redisSocket)).mode & 0o777).toBe(0o700)
     expect(statSync(paths.redisSocket).mode & 0o777).toBe(0o770)
     expect(statSync(paths.sentinelSocket).mode & 0o777).toBe(0o700)
-    for (const service of ['redis', 'sentinel'] as const)
-      expect(await callAsAdmin(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
     const [other] = passwords.filter((password) => password !== readAdminPassword(paths))
     const login = { username: ADMIN_USER, password: other! }
     await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('rejected the credentials')
-    const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.legacyAdmin }
-    await expect(connect({ host: server.address, port: REDIS_PORT, login: former })).rejects.toThrow(
-      'rejected the credentials',
-    )
   }
 })
 

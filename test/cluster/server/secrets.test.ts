@@ -32,10 +32,8 @@ test('no secret appears in a world-readable file, a log, the process list or com
   // Switch over, so that Redis and Sentinel rewrite their own config files.
   await cluster.addServers('ts01', [b, a, c])
   await cluster.waitUntilHealthy('ts01')
-  const { key, legacyAdmin, reader, replica, sentinel, prefix } = readSecrets(
-    cluster.getServer('ts01').paths,
-  )!
-  const secrets = [key, legacyAdmin, reader, replica, sentinel, prefix.split(':')[1]!]
+  const { key, reader, replica, sentinel, prefix } = readSecrets(cluster.getServer('ts01').paths)!
+  const secrets = [key, reader, replica, sentinel, prefix.split(':')[1]!]
   const containsSecret = (text: string) => secrets.some((secret) => text.includes(secret))
 
   let fileCount = 0

@@ -102,7 +102,7 @@ it('one declaration gives a setting its commands, routes, access rule, audit ent
   })
 
   const secrets = readSecrets(paths)!
-  const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', { commandMs: 10_000 })
+  const redis = await connectAsAdmin(paths, 'redis', { commandMs: 10_000 })
   onTestFinished(() => redis.disconnect())
   const keys = buildStoreKeys(secrets.prefix)
   expect(await redis.hget(keys.cluster, 'night-mode')).toBe('dark')

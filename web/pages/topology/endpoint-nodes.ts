@@ -39,7 +39,10 @@ export function addEndpoints(graph: MapGraph, all: readonly EndpointRow[]): MapG
         ...{ since: null, bitsPerSecond: null, utilization: null, problems: [] },
       })
   }
-  const added = toGraph({ nodes: [], links }).bundles.map((bundle) => ({ ...bundle, isLearned: true }))
+  const added = toGraph({ nodes: [], links, faults: [] }).bundles.map((bundle) => ({
+    ...bundle,
+    isLearned: true,
+  }))
   return { nodes, bundles: [...graph.bundles, ...added] }
 }
 

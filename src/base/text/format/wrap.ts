@@ -32,7 +32,7 @@ export class TextWrapper {
   /** Accepts the next chunk, which may end anywhere, and returns the output that is ready. */
   push(text: string): string {
     this.isJson ??= text === '' ? undefined : /^[[{]/.test(text)
-    // The server normally escapes JSON, but older releases do not.
+    // The terminal's safety must not depend on the server's escaping.
     if (this.isJson) return escapeUnprintable(text)
     const safe = sanitize(text)
     if (this.width < MIN_WRAP_WIDTH) return safe

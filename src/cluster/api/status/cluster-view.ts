@@ -85,7 +85,7 @@ export async function fetchClusterView(
   }
 }
 
-/** Converts a view to its wire format, which processes of an older release can also read. */
+/** Converts a view to its wire format. */
 function serializeClusterView({ servers, ...rest }: ClusterView): object {
   return {
     ...rest,

@@ -266,7 +266,7 @@ export class CheckSource implements ConditionSource {
       if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined
-      return Math.max(STEP_MS, Math.min(progress.dueInMs ?? 0, REFRESH_MS))
+      return Math.max(STEP_MS, Math.min(progress.dueInMs, REFRESH_MS))
     } catch (error) {
       const problem = `cannot run the checks: ${errorMessage(error)}`
       if (problem !== this.problem) this.log.warning(problem)

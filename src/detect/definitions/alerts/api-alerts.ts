@@ -53,8 +53,7 @@ export interface ApiAlert {
   readonly flows?: readonly string[]
   readonly since: number
   readonly firedAt: number | null
-  /** Absent if a site runs an earlier release. */
-  readonly waits?: ReturnType<typeof toWaitsJson>
+  readonly waits: ReturnType<typeof toWaitsJson>
   readonly resolvedAt: number | null
   readonly cause: { readonly hostname: string; readonly text: string; readonly time: number } | null
   readonly acknowledgment: {
@@ -98,10 +97,10 @@ export interface AlertsResponse extends NotedResponse {
     readonly checks: readonly ApiCheckResult[]
     readonly pendingChecks?: readonly string[]
   } | null
-  /** Null for an earlier time, and missing in the response of an earlier release. */
-  readonly probesOn?: boolean | null
-  /** Null for an earlier time, and missing in the response of a release before 0.5.0. */
-  readonly flowLearningOn?: boolean | null
+  /** Null for an earlier time. */
+  readonly probesOn: boolean | null
+  /** Null for an earlier time. */
+  readonly flowLearningOn: boolean | null
 }
 
 /** The latest outcome of a poll. */

@@ -59,8 +59,8 @@ export interface CheckProgress {
   readonly coverage?: PathCoverage
   /** True if further tests are due, so that the caller should not pause. */
   readonly hasMore: boolean
-  /** Without a change in the store, the next call has no work for this long. Absent in release 0.4.0. */
-  readonly dueInMs?: number
+  /** Without a change in the store, the next call has no work for this long. */
+  readonly dueInMs: number
 }
 
 export interface FoundCause extends ProbableCause {

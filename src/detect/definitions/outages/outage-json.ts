@@ -21,8 +21,7 @@ export interface OutageJson {
     readonly to: readonly string[]
     readonly toCount: number
   }[]
-  /** Absent if a server of release 0.3.0 answers. */
-  readonly flows?: readonly string[]
+  readonly flows: readonly string[]
   readonly examplePath: ExamplePath | null
   readonly cause: { readonly hostname: string; readonly text: string; readonly time: number } | null
   readonly alertId: string | null

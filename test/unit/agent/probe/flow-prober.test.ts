@@ -3,7 +3,6 @@ import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
 import { assignmentSchema } from '../../../../src/agent/definitions/probe-assignment.ts'
 import { FlowProber } from '../../../../src/agent/probe/flow-prober.ts'
-import { PROTOCOL_VERSIONS } from '../../../../src/base/protocol/version.ts'
 import { selectFlowProbes } from '../../../../src/cluster/probes/flow-probes.ts'
 
 test('tells an open port from a closed one, and doubts at the first failure', async () => {
@@ -33,11 +32,11 @@ const RULE = {
   probe: true,
 }
 
-async function assign(rules, protocol = PROTOCOL_VERSIONS.flows) {
+async function assign(rules) {
   const agents = ['web1', 'web2', 'web3', 'web4', 'db'].map((hostname) => ({
     hostname,
     labels: {},
-    info: { protocol },
+    info: {},
   }))
   const endpoints = agents.map(({ hostname }, i) => [
     hostname,
@@ -66,5 +65,4 @@ test('nothing else is assigned', async () => {
     { vrf: 'red' },
   ]
   expect((await assign(others.map((change) => ({ ...RULE, ...change })))).size).toBe(0)
-  expect((await assign([RULE], PROTOCOL_VERSIONS.logins)).size).toBe(0)
 })
