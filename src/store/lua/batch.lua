@@ -62,7 +62,7 @@ local function begin_sync(writer, t)
   call('HSET', writer.key, 'initialized', writer.now_text)
   -- A sync into an empty table can leave nothing to delete, so it need not be tracked. That is every table of
   -- a new host.
-  t.is_syncing = not can_count(t.state) or call('HLEN', t.state) > 0 or nil
+  t.is_syncing = call('HLEN', t.state) > 0 or nil
   call(t.is_syncing and 'SADD' or 'SREM', syncs_key, t.name)
   writer.active_syncs[t.name] = t.is_syncing
 end
