@@ -7,7 +7,7 @@
 const PAGE_WEIGHTS = [
   [/\/tasks\//, 1.5],
   [/\/reference\/(cli|configuration|error-codes|metrics|rest-api|tables)#/, 0.25],
-  [/\/(development\/|changelog#|upgrade-from-|performance#|docs\/#)/, 0.2],
+  [/\/(development\/|changelog#|performance#|docs\/#)/, 0.2],
 ]
 
 const STOP_WORDS = new Set('a an and can do does how i in is it my of on the t to was what why'.split(' '))
