@@ -18,7 +18,7 @@ const isLikeAny = (word: string, keywords: readonly string[]): boolean =>
   keywords.some((keyword) => isLike(word, keyword))
 
 const CHANNEL_NOUNS = ['channels', 'integrations']
-const CHANNEL_LEADING_WORDS = ['add', 'notifier', 'notification']
+const CHANNEL_LEADING_WORDS = ['config', 'ts', 'add', 'notifier', 'notification']
 /** A URL with more than a host, or one of netq's tokens. */
 const SECRET_VALUE_PATTERN = /https?:\/\/[^/]*(@|\/.)|(netq|enrol)_[\w-]{20}/
 
