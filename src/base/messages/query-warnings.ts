@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { toCheckKeyword } from '../../query/definitions/check-specs.ts'
 import { SITE_FAILURE_KINDS, SITE_FAILURES } from '../../settings/sites/failure.ts'
-import { MIN_RELEASE } from '../protocol/version.ts'
+import { toCheckKeyword } from '../text/format/check-keyword.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { toPrintable, truncatePrintable } from '../text/format/table.ts'
@@ -298,7 +297,7 @@ export const queryWarnings = defineCatalog({
   'agents-outdated': defineMessage(
     hostSample({}),
     (f) =>
-      `TOO OLD: the servers refuse the agent on ${formatHostnames(f)}. Upgrade netq there to ${MIN_RELEASE} or later; the agent then delivers its spool.`,
+      `TOO OLD: the servers refuse the agent on ${formatHostnames(f)}. Upgrade netq there; the agent then delivers its spool.`,
   ),
   /** `writableSeconds` is the time since the cluster resumed accepting writes. */
   waiting: defineMessage(

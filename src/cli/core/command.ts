@@ -82,7 +82,7 @@ interface AdminCommandSpec
 /** Declares cts-auth commands by their usage lines, without the `json` option that they all share. */
 export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 
-/** Commands other than `show` and `config ts show` mutate by default. Those that accept `yes` need confirmation. */
+/** All but the `show` commands mutate by default. Those that accept `yes` need confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
   return Object.entries(specs).map(([usage, { route, body, displayUsage, ...spec }]) => ({
     mutates: !/^(config ts )?show /.test(usage),

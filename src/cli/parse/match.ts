@@ -335,7 +335,7 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   const lowercaseMatch = lowercased.join() === words.join() ? undefined : matchCommand(commands, lowercased)
   if (lowercaseMatch && 'command' in lowercaseMatch)
     return { problem: formatUnknown(lowercased.join(' ')), usage: formatUsageLines(lowercaseMatch.command) }
-  const unprefixed = words.slice(0, 2).join(' ') === 'config ts' ? words.slice(2) : []
+  const unprefixed = words[0] === 'config' && words[1] === 'ts' ? words.slice(2) : []
   const misplaced = unprefixed.length > 1 && findCommand(commands, unprefixed)
   if (misplaced && 'command' in misplaced)
     return { problem: formatUnknown(unprefixed.join(' ')), usage: formatUsageLines(misplaced.command) }

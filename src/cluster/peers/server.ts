@@ -177,7 +177,7 @@ export function createPeerServer(
       known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, handlers.log) : known
     return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   })
-  // The previous release sends settings and restores, in its own format, to paths that this one does not have.
+  // The previous release sends settings and restores, in its own format, to paths that this one lacks.
   server.setNotFoundHandler((request) => {
     throw new ApiError(apiErrors.create('upgrade-required', { servers: [getSender(request)] }))
   })

@@ -43,7 +43,7 @@ export class NodeRecognizer {
     return timingSafeEqual(Buffer.from(deriveReadCredential(digest, hostname)), Buffer.from(credential))
   }
 
-  /** Redis functions cannot see a client's address, so it is the one that the agent reports for its session. */
+  /** Redis functions cannot see a client's address, so this is the one that the agent reports. */
   private async hasAddress({ hostname }: NodeIdentity, address: string): Promise<boolean> {
     const [host] = await this.read((store) => readHostIdentities(store, [hostname]))
     const { isKnownByAddress, source } = host!

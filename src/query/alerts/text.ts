@@ -1,3 +1,4 @@
+import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
@@ -7,7 +8,7 @@ import { type Alert, foldConditions, type StoredCondition } from '../../detect/d
 import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { formatWaits, toWaitsJson } from '../../detect/definitions/alerts/waits.ts'
 import { toHeaders } from '../core/result-columns.ts'
-import { checkNames, toCheckKeyword } from '../definitions/check-specs.ts'
+import { checkNames } from '../definitions/check-specs.ts'
 import { ALERTS_SCHEMA } from './json.ts'
 
 const LABEL_CHARS = 15

@@ -1,3 +1,4 @@
+import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 
 /** The syntax and help text of each check. The CLI needs them without importing query/checks. */
@@ -57,11 +58,6 @@ export const checkNames = Object.keys(checkSpecs).filter((name) => name !== 'all
 /** The servers know `mlag` as `clag`, and `custom` as `own`. */
 export const toWireCheckName = (word: unknown) =>
   word === 'mlag' ? 'clag' : word === 'custom' ? 'own' : word
-
-/** Returns the word that follows `netq check` for a check's stored name. */
-export function toCheckKeyword(name: string): string {
-  return name === 'own' ? 'custom' : name
-}
 
 function check(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'

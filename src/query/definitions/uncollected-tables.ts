@@ -1,6 +1,6 @@
 import type { AgentReportedInfo } from './store-reader.ts'
 
-/** The tables that agents began to collect after release 0.1.0, by the protocol that their release reported. */
+/** The tables that agents began to collect after release 0.1.0, by the protocol of their release. */
 const ADDED_TABLES: readonly (readonly [protocol: number, tables: readonly string[]])[] = [
   [7, ['config', 'config-order', 'filter', 'forwarding', 'probe']],
   [14, ['bgp-ranges', 'isis', 'link-details', 'rip', 'ruleset', 'tunnel', 'vrrp', 'wireguard']],

@@ -52,8 +52,6 @@ function findMeaning(
   if (!spec.usage.includes(`[<${argument}>`)) return undefined
   if (isViewWord(word)) return {}
   if (argument === 'bgp-session' && Object.hasOwn(BGP_STATES, word)) return { [BGP_STATES[word]!]: true }
-  if (argument === 'bgp-session' && word === 'state')
-    return 'There is no BGP peer named state. To select sessions by state, run for example: netq show bgp state failed'
   if (table !== linkTable) return undefined
   if (word === 'up' || word === 'down') return { state: word }
   if (/^(counters|statistics|stats|errors)$/.test(word))

@@ -82,9 +82,11 @@ export const SETTING_WRITE_RPCS = writes as {
   }
 }
 
+const SETTINGS_PREFIX = '/v1/settings/'
+
 /**
  * True for a change that waits for the store's migration. The others keep agents, audits and alerts working
  * during an upgrade, so their calls must keep their form. The previous release knows no other path.
  */
 export const needsMigratedStore = (kind: SettingKind): boolean =>
-  writes[kind].path.startsWith('/v1/settings/')
+  writes[kind].path.startsWith(SETTINGS_PREFIX)

@@ -1,6 +1,6 @@
 import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { safeTextSchema } from '../../base/messages/schemas.ts'
-import { toCheckKeyword } from '../../query/definitions/check-specs.ts'
+import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import {
   defineDuplicateName,
   defineInvalidSetting,

@@ -14,7 +14,7 @@ import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
 import type { CounterValues } from './counter-increases.ts'
 import { type PacketSample, parsePacketReadings, READINGS_PER_SAMPLE, TICK_MS } from './packet-counts.ts'
 
-/** The kernel's cumulative counters of an interface. Samples stored by older releases lack the optional fields. */
+/** The kernel's cumulative counters of an interface. Old stored samples lack the optional fields. */
 export interface InterfaceSample extends CounterValues {
   /** How often the carrier went up or down. A flap counts twice. */
   readonly carrier_changes?: number | undefined

@@ -1,5 +1,5 @@
--- A migration from store format 1 (store/migrations), in which a host may be stored under a non-canonical name
--- (see canonical_host).
+-- A migration from store format 1 (store/migrations), in which a host may be stored under a non-canonical
+-- name (see canonical_host).
 
 -- Renames a host and all its keys. If two hosts map to the same name, the one seen last wins. The other is
 -- decommissioned, and its agent is rejected if it is still running.

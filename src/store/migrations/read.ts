@@ -41,7 +41,7 @@ export async function previewMigration(
   return (await readOldFormat(store)) === format ? applyMigrations(steps, stored) : undefined
 }
 
-/** Sends `read` together with the check of the format, so that a migrated store costs no further round trip. */
+/** Sends `read` with the check of the format, so that a migrated store costs no further round trip. */
 async function readMigrated<T>(
   store: StoreHandle,
   name: string,

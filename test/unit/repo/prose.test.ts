@@ -46,10 +46,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/settings/framework/configuration.ts': { why: 'the syntax of a secret reference', literals: ['*'] },
   'src/settings/intent/schema.ts': { why: 'YAML', literals: ['/^(null|true|false|yes|no|on|off|y|n)$/i'] },
   'src/settings/labels/ansible-inventory.ts': { why: "Ansible's variables", literals: ['*'] },
-  'src/settings/sites/site-query.ts': {
-    why: 'the warnings of release 0.2.0',
-    literals: ['/^(STALE: (this|history) |NO WRITES:)/'],
-  },
   'src/settings/devices/cli/device-file.ts': { why: "keys of an operator's file", literals: ['*'] },
   'src/settings/devices/cli/device-list.ts': { why: "column heads of an operator's file", literals: ['*'] },
   'src/settings/devices/cli/inventory-devices.ts': { why: 'YAML', literals: ['/^(|~|null)$/'] },
@@ -144,7 +140,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/admin-connection.ts': {
     why: "Redis' configuration",
-    literals: ['/^unixsocket /m', '/^port \\d+$/m', '/^port 0$/m'],
+    literals: ['/^port 0$/m'],
   },
   'src/store/client/connection.ts': {
     why: 'Node and ioredis',
@@ -165,7 +161,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/base/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/base/config/yaml/secret-keys.ts': { why: 'configuration keys, and the YAML library', literals: ['*'] },
   'src/base/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
-  'src/base/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
   'src/notifier/config/parse.ts': { why: "a value in NetQ's netq.yml", literals: ['/^debug$/i'] },
   'src/settings/custom-checks/conditions.ts': { why: 'condition syntax', literals: ['*'] },
   'src/cluster/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },

@@ -10,10 +10,10 @@ const root = resolve(import.meta.dirname, '../../..')
 const ROUTE_LITERAL = /['"`](?:[A-Z]+ )?\/(?:v1|api\/v1|console)\/[^'"`]*/g
 
 /** Where a declaration has its path: as that property, or as a prefix that other paths are built from. */
-const DECLARATION = /(?:\b(?:path|setPath|showPath|peerPath): |\bconst [A-Z_]+_PREFIX = )$/
+const DECLARATION = /(?:\bpath: |\bconst [A-Z_]+_PREFIX = )$/
 
 /** Besides the files `routes.ts`, those that declare a route with its protocol or its setting. */
-const DECLARING_FILE = /(?:routes|\/setting-writes|\/agent-login|\/scalar-setting|\/alerts\/schema)\.ts$/
+const DECLARING_FILE = /(?:routes|\/setting-writes|\/agent-login|\/scalar-setting)\.ts$/
 
 function listStrayLiterals(file: string, text: string): string[] {
   return text.split('\n').flatMap((line, index) => {

@@ -5,11 +5,11 @@ import {
   type ServerStatus,
   toStatusSeverity,
 } from '../../../base/messages/server-status.ts'
+import { toCheckKeyword } from '../../../base/text/format/check-keyword.ts'
 import { formatAge } from '../../../base/text/format/duration.ts'
 import { formatWriteGap } from '../../../base/text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
-import { toCheckKeyword } from '../../../query/definitions/check-specs.ts'
 import type { ValidationResult, ValidationStatus } from '../../../settings/validations/schema.ts'
 import {
   createEventBuilder,

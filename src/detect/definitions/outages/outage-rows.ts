@@ -1,4 +1,4 @@
-/** The history is never rewritten, so the rows of earlier releases get the current form when they are parsed. */
+/** The history is never rewritten, so rows of earlier releases get the current form when parsed. */
 
 import {
   GAP_KEY_PREFIX,

@@ -1,4 +1,5 @@
-import { checkNames, toCheckKeyword } from '../../../query/definitions/check-specs.ts'
+import { toCheckKeyword } from '../../../base/text/format/check-keyword.ts'
+import { checkNames } from '../../../query/definitions/check-specs.ts'
 
 const CHECK_CHOICES = checkNames.map(toCheckKeyword)
 export const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }

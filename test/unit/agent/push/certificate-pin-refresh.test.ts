@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { refreshCertificatePins } from '../../../../src/agent/push/certificate-pin-refresh.ts'
 import { PinnedServerCertificates } from '../../../../src/base/http/pinned-certificates.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import type { RedisDialer } from '../../../../src/store/ingest/dial.ts'
 
 const A = '10.0.0.5'
@@ -34,7 +35,8 @@ function createDialer(
   return async ({ host }) => {
     const [appliedSeq, certificate] = responses[host] ?? []
     if (appliedSeq === undefined) throw new Error('no response')
-    const response = ['OK', String(appliedSeq), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
+    const cluster = [`${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
+    const response = ['OK', String(appliedSeq), ...cluster, '', `${PROTOCOL_VERSION}`, '0 0 0']
     // A hardened store answers only after a login.
     const call = async () => (loggedIn.has(connection) ? response : Promise.reject(new Error('NOPERM')))
     const connection = { redis: { call, disconnect() {} } as never, secure: true }

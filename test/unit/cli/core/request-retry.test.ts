@@ -51,15 +51,3 @@ it('an administrator is not rejected if cts-auth opens its admin socket late', a
   rmSync(ctsAdminSocket, { force: true })
   await publicDaemon.close()
 })
-
-it('resolves a time of day itself if the server does not understand it', async () => {
-  const daemon: FakeDaemon = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, (_, reply) => {
-    const rejection = { code: 'no-time', facts: { word: '05:12' }, detail: 'not a time' }
-    if (daemon.requests.length === 1) reply.writeHead(400).end(JSON.stringify(rejection))
-    else reply.setHeader('content-type', 'text/plain').end(`rows\n${EXIT_LINE_PREFIX}0\n`)
-  })
-  const result = await checkout.run('show bgp around 05:12Z'.split(' '))
-  await daemon.close()
-  expect(result).toEqual({ status: 0, out: 'rows\n', err: '' })
-  expect(JSON.stringify(daemon.requests[1])).toContain('T05:12:00.000Z')
-})

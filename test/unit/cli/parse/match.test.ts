@@ -62,7 +62,7 @@ describe('abbreviations', () => {
     ['sh ag', 'show agents', {}],
     ['sho inter swp1 sta up', 'show interfaces', { 'remote-interface': 'swp1', state: 'up' }],
     ['leaf01 sh int type bo', 'show interfaces type', { hostname: 'leaf01', bond: true }],
-    ['conf ts sh se', 'config ts show server', {}],
+    ['conf ts sh ser', 'config ts show server', {}],
   ])('%s', (typed, start, args) => {
     expect(read(typed)).toEqual({ usage: expect.stringContaining(start), args })
   })
@@ -78,13 +78,13 @@ describe('abbreviations', () => {
       usage: expect.stringContaining('show interface-stats'),
     })
     expect(read('show int between 1h and now')).toBe(
-      '`int` is ambiguous: it could be interface-stats or interfaces.',
+      '`int` is ambiguous: it could be intent, interface-rates, interface-stats, interface-utilization or interfaces.',
     )
   })
 
   it('an ambiguous abbreviation is rejected', () => {
     expect(read('show interfaces type b')).toBe('`b` is ambiguous: it could be bond or bridge.')
-    expect(read('show i')).toBe('`i` is ambiguous: it could be interfaces, ip or ipv6.')
+    expect(read('show i')).toBe('`i` is ambiguous: it could be impact, intent, interfaces, ip or ipv6.')
     expect(read('config st agent')).toBe('`st` is ambiguous: it could be start, status or stop.')
   })
 })
@@ -185,10 +185,14 @@ describe('completion', () => {
         'example',
         'export',
         'help',
+        'import',
+        'learn',
         'mcp',
         'query',
         'record',
         'resolve',
+        'revoke',
+        'set',
         'setup',
         'show',
         'silence',
@@ -207,24 +211,19 @@ describe('completion', () => {
     [
       'config ts',
       [
-        'accept',
         'add',
         'backup',
         'cancel',
         'check',
         'del',
         'harden',
-        'import',
-        'learn',
         'notifier',
         'renew',
         'repair',
         'reset-cluster',
         'restart',
         'restore',
-        'revoke',
         'rotate',
-        'set',
         'show',
         'start',
         'status',

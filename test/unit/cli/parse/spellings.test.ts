@@ -163,13 +163,6 @@ it('names the command for interface counters', async () => {
   await expect(show(request, reader, NOW)).rejects.toThrow('netq show interface-stats')
 })
 
-it('takes `state` for a peer only if there is one', async () => {
-  const request = send('show bgp state') as QueryRequest
-  const withPeer = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'state', 'established')] })
-  expect((await show(request, withPeer, NOW)).body).toMatch(/^leaf01 +state/m)
-  await expect(show(request, reader, NOW)).rejects.toThrow('netq show bgp state failed')
-})
-
 it('looks up an IPv4-mapped address as IPv6 in an IPv6 table', () => {
   const ip = '::ffff:10.0.0.1'
   expect(send(`show ipv6 routes ${ip}`)).toMatchObject({ args: { ip } })

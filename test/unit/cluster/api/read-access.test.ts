@@ -14,18 +14,20 @@ function createClusterApi(
   recipients: readonly object[] = [],
   storeAccess: string | null = null,
 ) {
-  const reports = [member(B, { redis: following(A) }), member(C, { redis: following(A) })]
+  const reports = [B, C].map((ip) => member(ip, { redis: { ...following(A), storeAccess: 'enrolled' } }))
   const fields: Record<string, string | null> = {
     id: 'c',
+    format: '2',
     'read-access': readAccess,
     'store-access': storeAccess,
   }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
-    hvals: async (key: string) =>
-      key.endsWith('recipients') ? recipients.map((r) => JSON.stringify(r)) : [],
     xrange: async () => [],
-    hgetall: async () => auditState,
+    async hgetall(key: string) {
+      if (key.endsWith('recipients')) return { ...recipients.map((record) => JSON.stringify(record)) }
+      return key.includes('audit') ? auditState : {}
+    },
     smembers: async () => [],
     call: async () => '',
   }

@@ -57,6 +57,7 @@ beforeEach(() => {
       wakeUp: async (ip: string) => void requests.push(`wake ${ip}`),
     },
     executor: {
+      migration: { isPaused: false },
       execute: async (action: { do: string }) => {
         executed.push(action.do)
         await onAction()

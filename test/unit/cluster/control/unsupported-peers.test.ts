@@ -54,7 +54,7 @@ describe.each([[[B]], [[B, C]], [[A]], [[A, B]]])('with only %j upgraded', (upgr
 
 test('two upgraded servers elect a master only once the third has stopped', async () => {
   const world = await createMixedCluster([B, C])
-  restart(world, [B, C])
+  restart(world, THREE)
   await world.run(40_000)
   expect(controllerReasons.format(world.server(B).daemon!.controller.activity)).toContain(
     `waiting for ${A}: ${A} runs netq 0.4.0, which is too old`,

@@ -141,10 +141,10 @@ test('the monitor stops counting an accepted failure, but keeps reporting its co
 
 test.each([
   ['accept alert 7', { command: { usage: expect.stringMatching(/^accept alert/) } }],
-  ['ac alert 7', { command: { usage: expect.stringMatching(/^ack alert/) } }],
+  ['ac alert 7', { problem: '`ac` is ambiguous: it could be accept or ack.' }],
   ['resolve alert 7', { usage: ['netq accept alert 7'] }],
   ['close show bgp', { args: { hostname: 'close' } }],
-  ['accept show bgp', { args: { hostname: 'accept' } }],
+  ['accept show bgp', { usage: ["netq 'accep[t]' show bgp"] }],
 ])('netq %s', (line, expected) => {
   expect(findCommand(buildCommands(tables), line.split(' '))).toMatchObject(expected)
 })

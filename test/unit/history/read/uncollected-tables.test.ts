@@ -33,8 +33,9 @@ function recordNetwork(network: FakeNetwork, version: string, protocol?: number)
     history.add(START, host, Object.fromEntries(collected.map(({ name }) => [name, listRows(name)])))
     history.file.agents.add(host, START + 1, JSON.stringify({ ...PLACEHOLDER_AGENT_STATUS, info }))
   }
+  const store = history.history.openAt(NOW - HOUR, NOW)
   return async (question: string, args = {}) =>
-    JSON.parse((await history.query({ question, args: { ...AROUND, ...args } })).body)
+    JSON.parse((await history.query({ question, args: { ...AROUND, ...args } }, store, NOW - HOUR)).body)
 }
 
 it('names only tables that exist', () => {
@@ -73,10 +74,10 @@ describe.each([
   })
 })
 
-it('a check does not pass on a table that was not collected, and says so', async () => {
+it('a table that was not collected passes no check, and does not look empty', async () => {
   const network = twoSites('wireguard', true)
   expect((await recordNetwork(network, '0.3.0', 14)('check-tunnels')).verdict).toBe('passed')
-  const { verdict, notes } = await recordNetwork(network, '0.2.0', 7)('check-tunnels')
-  expect(verdict).toBe('unknown')
-  expect(notes.map(({ code }) => code)).toContain('not-provided')
+  const query = recordNetwork(network, '0.2.0', 7)
+  expect((await query('check-tunnels')).verdict).toBe('unknown')
+  expect((await query('wireguard')).notes.map(({ code }) => code)).toContain('not-provided')
 })

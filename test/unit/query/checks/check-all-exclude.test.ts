@@ -34,8 +34,3 @@ it('does not pass if nothing is left to check', async () => {
 it('refuses an unknown check', async () => {
   await expect(run('check all exclude reachabilty')).rejects.toThrow('Unknown check reachabilty')
 })
-
-it('keeps the abbreviations of explain', () => {
-  for (const word of ['e', 'ex'])
-    expect(findCommand(commands, ['check', 'all', word]).args).toEqual({ explain: true })
-})

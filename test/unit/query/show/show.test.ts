@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { queryWarnings } from '../../../../src/base/messages/query-warnings.ts'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { wrapText } from '../../../../src/base/text/format/wrap.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import {
@@ -383,9 +384,8 @@ describe('the show agents command', () => {
         sysUptime: (NOW - 3 * HOUR) / 1000,
         agentUptime: (NOW - 2 * HOUR) / 1000,
         reinitializeTime: (NOW - 2 * HOUR) / 1000,
-        protocol: null,
+        protocol: PROTOCOL_VERSION,
         skewSeconds: 0.04,
-        skew: 0.04,
         spooledBatches: 0,
         spooledBytes: 0,
         unacknowledgedBatches: null,

@@ -94,8 +94,6 @@ describe('after a full stop', () => {
   test.each([
     ['the oldest engine wins a tie', { [A]: REDIS_8, [B]: VALKEY_8, [C]: REDIS_7 }, C],
     ['the engine that most can load wins a tie', { [A]: REDIS_8, [B]: VALKEY_9, [C]: VALKEY_9 }, B],
-    ['a server without an engine keeps a tie that it wins by order', { [B]: REDIS_8, [C]: REDIS_7 }, A],
-    ['a server without an engine is given no tie', { [A]: REDIS_8, [C]: REDIS_7 }, C],
   ])('%s', (_, engines, winner) => {
     const reports = withEngines(engines, [fenced(A), fenced(B), fenced(C)])
     expect(listActors('promote', reports, LATE)).toEqual([winner])

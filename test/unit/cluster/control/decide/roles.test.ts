@@ -275,6 +275,9 @@ describe('a lost master', () => {
     how: 'refuses' | 'silent' | undefined,
     overrides: Parameters<typeof sentinel>[1] = {},
   ) => member(ip, { redis: lost(A, { lost: how }), sentinel: sentinel(A, overrides) })
+  /** A replica that has not replicated since it started, and so leaves the promotion to Sentinel. */
+  const restarted = (ip: string, how: 'refuses' | 'silent', overrides: Parameters<typeof sentinel>[1]) =>
+    member(ip, { redis: lost(A, { lost: how, everLinked: false }), sentinel: sentinel(A, overrides) })
   const withData = (ip: string, data: Parameters<typeof lost>[1]) =>
     member(ip, { redis: lost(A, { lost: 'silent', ...data }), sentinel: sentinel(A) })
   const afterReset = { replicas: 0, masterDown: true }
@@ -323,7 +326,7 @@ describe('a lost master', () => {
     ],
     [
       'is replaced by the second server if the first Sentinel is in TILT',
-      view([detectedLoss(C, 'silent'), released(B, 'silent', { tilt: true })], { away: [A] }),
+      view([detectedLoss(C, 'silent'), restarted(B, 'silent', { tilt: true })], { away: [A] }),
       { do: 'fail-over', from: A },
       'replacing-here',
     ],
@@ -358,7 +361,7 @@ describe('a lost master', () => {
     ],
     [
       'is replaced by another server if the Sentinel enters TILT in mid-failover',
-      view([detectedLoss(C, 'refuses'), released(B, 'refuses', { failover: true, tilt: true })], {
+      view([detectedLoss(C, 'refuses'), restarted(B, 'refuses', { failover: true, tilt: true })], {
         away: [A],
       }),
       { do: 'fail-over', from: A },

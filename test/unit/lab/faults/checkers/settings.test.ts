@@ -11,8 +11,10 @@ beforeEach(() => {
   exitStatus = 0
   servers = ['a', 'b', 'c']
   // A fake CLI, whose changes take effect even if it fails.
-  checker = new SettingsChecker(async (_, ...[, , verb, , name]) => {
-    if (verb === 'show') return { out: JSON.stringify({ servers, tokens: [...tokens] }), err: '', status: 0 }
+  checker = new SettingsChecker(async (_, ...words) => {
+    const [verb, , name] = words
+    if (words.includes('show'))
+      return { out: JSON.stringify({ servers, tokens: [...tokens] }), err: '', status: 0 }
     if (verb === 'add') tokens.add(name!)
     else tokens.delete(name!)
     return { out: '', err: '', status: exitStatus }
