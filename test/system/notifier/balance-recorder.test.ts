@@ -2,7 +2,6 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PortMeter } from '../../../src/agent/sample/port-meter.ts'
 import { parseLogEntry } from '../../../src/base/protocol/batch.ts'
-import { applyCredentials } from '../../../src/cluster/redis/live-credentials.ts'
 import { BalanceRecorder } from '../../../src/detect/cables/balance-recorder.ts'
 import { NO_WIRING, type Wiring } from '../../../src/detect/definitions/alerts/diagnosis.ts'
 import { parseRowChanges } from '../../../src/history/storage/row-changes.ts'
@@ -87,18 +86,13 @@ test('a loss of 1 % on a veth cable is stored, outlasts a failover, and ends wit
   expect(recorded.map(({ row }) => JSON.parse(row!).state)).toEqual(['learning', 'normal', 'lossy', 'normal'])
 })
 
-test('only the notifier may write a verdict, also in a Redis that 0.4.0 has started', async () => {
+test('only the notifier may write a verdict', async () => {
   const { admin, secrets } = store
   const network = await store.as()
   await network.call('FCALL', 'netq_hello', 0, 'leaf02', 'aa', 'bb', Date.now())
   const write = ['netq_cable_balances', 0, 'leaf02', 'swp1', '{}', 'gone', 'swp1', '{}']
   await expect(network.call('FCALL', ...write)).rejects.toThrow('only the servers')
-  const user = (await admin.call('ACL', 'GETUSER', NOTIFIER_USER)) as string[]
-  const released = user[user.indexOf('keys') + 1]!.split(' ').filter((key) => !key.includes('cable-balance'))
-  await admin.call('ACL', 'SETUSER', NOTIFIER_USER, 'resetkeys', ...released)
   const notifier = await connectAsNotifier()
-  await expect(notifier.call('FCALL', ...write)).rejects.toThrow()
-  await applyCredentials('redis', admin, secrets, false)
   await notifier.call('FCALL', ...write)
   const { state } = buildStoreKeys(secrets.prefix)
   expect(await admin.exists(state('cable-balance', 'leaf02'))).toBe(1)

@@ -82,8 +82,8 @@ describe('without a Debian mirror', () => {
   })
 
   test('the demo starts, with one sentence for each optional package', async () => {
-    const { status, out, err } = await runOffline('store', [...RUN, 'demo', '--help'])
-    expect({ status, out }).toEqual({ status: 0, out: expect.stringMatching(/^Usage: /) })
+    const { status, out, err } = await runOffline('redis', [...RUN, 'demo', '--help'])
+    expect({ status, out }, err).toEqual({ status: 0, out: expect.stringMatching(/^Usage: /) })
     expect(err.split('\n').filter((line) => !/^(Installing Debian's | +\d+ s elapsed|$)/.test(line))).toEqual(
       [
         'The optional package influxdb could not be installed, so interface statistics are disabled.',

@@ -80,7 +80,7 @@ describe('on a telemetry server, a user outside the netq group', () => {
     [[...addServers, 'dry-run'], 'config ts add server'],
     [['config', 'ts', 'del', 'server', 'yes'], 'config ts del server'],
     [['config', 'ts', 'reset-cluster', 'yes'], 'config ts reset-cluster'],
-    [['config', 'ts', 'config ts step-down'], 'step-down'],
+    [['config', 'ts', 'step-down'], 'config ts step-down'],
     [['add', 'api-token', 'mine'], 'add api-token'],
     [['del', 'api-token', 'theirs'], 'del api-token'],
     [['add', 'snapshot', 'mine'], 'add snapshot'],

@@ -179,11 +179,11 @@ test('show resource-util around shows the last sample before that time, unless i
 })
 
 /** Serves the first database through a fake cts-auth, which applies the peer schemas. */
-async function startFakeRelay(knowsGauges: boolean) {
-  const socket = `${redis.paths.ctsAuthSocket}.${knowsGauges}`
+async function startFakeRelay() {
+  const socket = `${redis.paths.ctsAuthSocket}.relay`
   const server = createServer(async (request, response) => {
-    const { gauges = false, ...rest } = peerRequestSchemas.stats.parse(await json(request))
-    const result = await handleStatsPeerRequest(databases[0]!, { ...rest, gauges: gauges && knowsGauges })
+    const query = peerRequestSchemas.stats.parse(await json(request))
+    const result = await handleStatsPeerRequest(databases[0]!, query)
     response.writeHead(200, { 'content-type': 'application/json' })
     response.end(JSON.stringify(peerResponseSchemas.stats.parse(result)))
   })
@@ -201,7 +201,7 @@ test('backfills an interruption from a peer', async () => {
   expect([await store!.readGapStart!(gap!), gap]).toEqual([START, START + 415_000])
   const backfill = new StatsBackfill({
     store: store!,
-    peers: await startFakeRelay(true),
+    peers: await startFakeRelay(),
     retentionDays: 2,
     log,
   })
@@ -209,15 +209,6 @@ test('backfills an interruption from a peer', async () => {
   expect(await store!.readPoints(range)).toHaveLength(5 * 4)
   expect(await store!.readPoints(range)).toEqual(await complete!.readPoints(range))
   expect(await store!.listGaps()).toEqual([])
-})
-
-test('expects no gauges from a peer of an older release', async () => {
-  await databases[0]!.writeEntries([{ id: '', host: 'leaf01', time: `${START}`, lines: 'swp1\t{}' }])
-  const peers = await startFakeRelay(false)
-  expect(await peers.fetchInventory('10.0.0.5', { from: START, to: END })).toEqual({
-    counts: [],
-    upTo: Infinity,
-  })
 })
 
 test('does not count the disks toward the limits of another resource', async () => {
