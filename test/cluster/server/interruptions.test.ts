@@ -42,7 +42,8 @@ describe('a switchover', () => {
 
   test('applies only one of two simultaneous requests', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
-    for (const _ of sample('two operators at once', Array.from({ length: 10 }), 3)) {
+    // redis-pitfalls/switchover.test.ts runs another round.
+    for (const _ of sample('two operators at once', Array.from({ length: 10 }), 1)) {
       const [, b = '', c = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
       const lists = [
         [b, master, c],

@@ -161,15 +161,20 @@ test('the tarball contains the programs and their licenses, and depends on the p
 })
 
 test.each([
-  ['a tarball', () => fromTarball, 'a'],
-  ['git', () => fromGit, 'b'],
-])('installed from %s, --version and demo --check work', async (_, netq, name) => {
-  const variables = { HOME: '/nonexistent', XDG_STATE_HOME: createUserDirectory(name) }
+  ['a tarball', () => fromTarball],
+  ['git', () => fromGit],
+])('installed from %s, --version and the help of watch lab work', async (_, netq) => {
+  const variables = { HOME: '/nonexistent' }
   const version = await runToEnd(asNewUser(variables, netq(), '--version'))
   expect(version).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
   const watch = await runToEnd(asNewUser(variables, netq(), 'watch', 'lab', '--help'))
   expect(watch).toMatchObject({ status: 0, out: expect.stringContaining('--detach') })
-  const check = await runToEnd([...IN_OWN_NETWORK, ...asNewUser(variables, netq(), 'demo', '--check')])
+})
+
+// A later test runs the demo that was installed from git.
+test('installed from a tarball, demo --check works', async () => {
+  const variables = { HOME: '/nonexistent', XDG_STATE_HOME: createUserDirectory('a') }
+  const check = await runToEnd([...IN_OWN_NETWORK, ...asNewUser(variables, fromTarball, 'demo', '--check')])
   expect(check).toMatchObject({
     status: 0,
     out: expect.stringMatching(/ok {2}netq config ts restore .*\nacknowledged \d+, lost 0, duplicated 0/s),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
@@ -18,13 +18,14 @@ const DEADLINE_MS = 120_000
 const PROBE_SETTLE_MS = 40_000
 
 /** Each fault, with what the console must name as its cause. */
-const FAULTS = [
-  ['mtu leaf01 swp51', /leaf01.*swp51.*9216.*1400/s],
-  ['bgp-shutdown leaf03 swp52', /leaf03.*swp52.*shutdown/s],
-  ['blackhole spine01 10.0.0.5', /spine01.*10\.0\.0\.5.*blackhole/s],
-  ['vlan leaf01 swp1', /leaf01.*swp1.*br20/s],
-  ['link-down leaf03 swp3', /leaf03.*swp3.*down/s],
-] as const
+const CAUSES = {
+  'mtu leaf01 swp51': /leaf01.*swp51.*9216.*1400/s,
+  'bgp-shutdown leaf03 swp52': /leaf03.*swp52.*shutdown/s,
+  'blackhole spine01 10.0.0.5': /spine01.*10\.0\.0\.5.*blackhole/s,
+  'vlan leaf01 swp1': /leaf01.*swp1.*br20/s,
+  'link-down leaf03 swp3': /leaf03.*swp3.*down/s,
+}
+type Fault = keyof typeof CAUSES
 
 /** Each page, with a text that shows that it is complete. */
 const PAGES = {
@@ -84,8 +85,28 @@ function defineTests() {
 
   const getStatus = () => page.getByLabel('Network status')
   const getAlerts = () => page.getByRole('list', { name: 'Alerts', exact: true }).getByRole('listitem')
-  const runFault = async (action: 'begin' | 'heal', fault: string) =>
-    expect(await demo.type(`.demo/fabric/fault ${action} ${fault}`)).toMatchObject({ status: 0 })
+
+  /** The fault lasts until the test ends. */
+  async function beginFault(fault: Fault) {
+    const run = async (action: 'begin' | 'heal') =>
+      expect(await demo.type(`.demo/fabric/fault ${action} ${fault}`)).toMatchObject({ status: 0 })
+    await run('begin')
+    onTestFinished(() => run('heal'))
+  }
+
+  /** Starts and ends on the landing page. */
+  async function expectCauseInOneClick(fault: Fault, alert = getAlerts().first()) {
+    await getStatus().getByText('The network has faults').waitFor()
+    await getAlerts().getByText('firing').first().waitFor()
+    expect(await page.title()).toMatch(/^\(\d+\) /)
+
+    await alert.getByRole('link').click()
+    const section = page.getByRole('region', { name: 'Probable cause' })
+    await expect.poll(() => section.textContent(), { timeout: DEADLINE_MS }).toMatch(CAUSES[fault])
+    expect((await section.boundingBox())!.y, 'above the fold').toBeLessThan(DESKTOP.height / 2)
+    expect(errors).toEqual([])
+    await page.goto('/')
+  }
 
   /** Leaves the landing page open, as a NOC does. */
   async function waitUntilHealthy() {
@@ -127,31 +148,23 @@ function defineTests() {
     expect(errors).toEqual([])
   })
 
-  it.for(FAULTS)(
+  // The later tests follow the other faults to their causes.
+  it.for<Fault>(['bgp-shutdown leaf03 swp52', 'link-down leaf03 swp3'])(
     'leads from the landing page to the cause in one click: %s',
-    async ([fault, cause], test) => {
+    async (fault) => {
       await waitUntilHealthy()
-      await runFault('begin', fault)
-      test.onTestFinished(() => runFault('heal', fault))
-      await getStatus().getByText('The network has faults').waitFor()
-      await getAlerts().getByText('firing').first().waitFor()
-      expect(await page.title()).toMatch(/^\(\d+\) /)
-
-      await getAlerts().first().getByRole('link').click()
-      const section = page.getByRole('region', { name: 'Probable cause' })
-      await expect.poll(() => section.textContent(), { timeout: DEADLINE_MS }).toMatch(cause)
-      expect((await section.boundingBox())!.y, 'above the fold').toBeLessThan(DESKTOP.height / 2)
-      expect(errors).toEqual([])
+      await beginFault(fault)
+      await expectCauseInOneClick(fault)
     },
   )
 
-  it('shows every page of a broken network, and acknowledges an alert', async (test) => {
+  it('shows every page of a broken network, and acknowledges an alert', async () => {
     await waitUntilHealthy()
-    for (const [index, [fault]] of [FAULTS[2], FAULTS[0]].entries()) {
-      await runFault('begin', fault)
-      test.onTestFinished(() => runFault('heal', fault))
-      await getAlerts().getByText('firing').nth(index).waitFor()
-    }
+    await beginFault('blackhole spine01 10.0.0.5')
+    await expectCauseInOneClick('blackhole spine01 10.0.0.5')
+    await beginFault('mtu leaf01 swp51')
+    await getAlerts().getByText('firing').nth(1).waitFor()
+    await expectCauseInOneClick('mtu leaf01 swp51', getAlerts().filter({ hasText: 'MTU' }))
     // Lost probes have a pending alert of their own for some seconds, before they join that of their fault.
     if (SCREENSHOT_DIR) await page.waitForTimeout(PROBE_SETTLE_MS)
     const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
@@ -188,10 +201,10 @@ function defineTests() {
   const readJson = async (words: string) => JSON.parse((await demo.type(`bin/netq ${words} json`)).out)
 
   describe('three clicks from the overview', () => {
-    it('tell why A cannot reach B', async (test) => {
+    it('tell why A cannot reach B', async () => {
       await waitUntilHealthy()
-      await runFault('begin', 'vlan leaf01 swp1')
-      test.onTestFinished(() => runFault('heal', 'vlan leaf01 swp1'))
+      await beginFault('vlan leaf01 swp1')
+      await expectCauseInOneClick('vlan leaf01 swp1')
       await expectFewClicks(async () => {
         await clickLink('Can A reach B?')
         await page.getByLabel('Source', { exact: true }).fill('server03')

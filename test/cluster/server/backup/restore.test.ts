@@ -11,6 +11,7 @@ import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn } from '../../../support/backups.ts'
 import { atBreakpoint, enableBreakpoints } from '../../../support/breakpoint.ts'
 import { TestCluster } from '../../../support/cluster.ts'
+import { sample } from '../../../support/thorough.ts'
 import { prepareKill, whenReplyMatches } from '../../../support/triggers.ts'
 import { until } from '../../../support/until.ts'
 
@@ -152,12 +153,14 @@ describe('an interrupted restore', () => {
     ['m', 'redis', 'm', /restore: /],
   ] as const
 
-  // Six failovers with a restore each take four and a half minutes on a busy machine.
+  // test/unit/cluster/control/interruptions.test.ts interrupts every step. All six take four and a half minutes
+  // on a busy machine.
   test('ends in the new state, or in the old one with a message, and the agents continue', {
     timeout: 600_000,
   }, async () => {
     let { master } = await cluster.waitForAgreement(three)
-    for (const [who, service, on, pattern] of steps) {
+    const selected = sample('interrupted restores', steps, 3, (step) => step.join(' '))
+    for (const [who, service, on, pattern] of selected) {
       const [typed, other] = cluster.servers.filter(({ address }) => address !== master)
       const by = { m: at(master), t: typed!, r: other! }
       const before = await restoredOn(typed!.name)
