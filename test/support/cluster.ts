@@ -13,13 +13,24 @@ import { until } from './until.ts'
 
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
 
+/** Ends a cluster and deletes its data. No service needs to save it, and no master to wait for its replicas. */
+export function discardCluster(cluster: LabCluster): Promise<void> {
+  return runCleanups(
+    () => Promise.all(cluster.servers.map(({ services }) => services.stop('cts-auth'))),
+    () => killProcessesUnder(cluster.folder),
+    () => cluster.stop(),
+    () => removeFolder(cluster.folder),
+  )
+}
+
 /** A lab cluster for one test, with operator commands and agents whose writes are verified. */
 export class TestCluster extends LabCluster {
   readonly history = new WriteRecorder()
   private readonly agents: SyntheticAgent[] = []
 
-  constructor() {
-    super(mkdtempSync(join(tmpdir(), 'c-')), freshAddresses(), program)
+  /** @param size 1 for a test that needs neither a replica nor a failover */
+  constructor(size: 1 | 3 = 3) {
+    super(mkdtempSync(join(tmpdir(), 'c-')), freshAddresses().slice(0, size), program)
     for (const server of this.servers) server.startsNetqdOnDemand = true
   }
 
@@ -73,9 +84,20 @@ export class TestCluster extends LabCluster {
     })
   }
 
-  /** Starts the three servers and forms the cluster. */
+  /** A new master shows itself as ok before its first heartbeat. */
+  private async waitUntilWritable(name: string): Promise<void> {
+    await this.waitUntilStandalone(name)
+    await until(`${name} accepts writes`, async () => {
+      const { out, err, status } = await this.netq(name, 'config', 'ts', 'check')
+      if (status > 1) throw new Error(out + err)
+      return true
+    })
+  }
+
+  /** Starts the servers and, if there are three, forms the cluster. */
   async form(): Promise<void> {
     await this.start()
+    if (this.servers.length === 1) return this.waitUntilWritable('ts01')
     await this.enableHa()
     await this.waitUntilHealthy('ts01')
   }
@@ -188,11 +210,7 @@ export class TestCluster extends LabCluster {
   async end(): Promise<void> {
     await runCleanups(
       () => Promise.all(this.agents.map(({ agent }) => agent.stop())),
-      () => Promise.all(this.servers.map(({ services }) => services.stop('cts-auth'))),
-      // The data is deleted next, so no service needs to save it, and no master to wait for its replicas.
-      () => killProcessesUnder(this.folder),
-      () => this.stop(),
-      () => removeFolder(this.folder),
+      () => discardCluster(this),
     )
   }
 }

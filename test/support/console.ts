@@ -10,13 +10,18 @@ import type { Row, Table } from '../../src/tables/core/table.ts'
 import { diagnosePage, hasBrowser } from './browser.ts'
 import { TestCluster } from './cluster.ts'
 
-/** A three-server cluster with consoles, and a browser. Every account's password is PASSWORD. */
+/** A cluster with consoles, and a browser. Every account's password is PASSWORD. */
 export class TestConsoles {
   private testCluster: TestCluster | undefined
   private browser: Browser | undefined
+  private readonly size: 1 | 3
+
+  constructor(size: 1 | 3 = 3) {
+    this.size = size
+  }
 
   get cluster(): TestCluster {
-    this.testCluster ??= new TestCluster()
+    this.testCluster ??= new TestCluster(this.size)
     return this.testCluster
   }
 

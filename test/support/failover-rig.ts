@@ -16,11 +16,12 @@ import {
 } from '../../lab/cluster/netns.ts'
 import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
-import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
+import { runCleanups } from '../../lab/util/cleanup.ts'
 import { readAdminPassword } from '../../src/base/config/secrets.ts'
 import type { ServiceName } from '../../src/base/platform/daemon/supervisor.ts'
 import { ADMIN_USER, SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { freshAddresses } from './addresses.ts'
+import { discardCluster } from './cluster.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { until } from './until.ts'
 
@@ -245,8 +246,7 @@ export class FailoverRig {
     }
     await runCleanups(
       () => Promise.all(this.loads.map((load) => load.stop())),
-      () => this.cluster.stop(),
-      () => removeFolder(this.folder),
+      () => discardCluster(this.cluster),
       () => this.network?.remove(),
     )
   }

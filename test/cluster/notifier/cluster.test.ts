@@ -22,8 +22,6 @@ let receiver: WebhookReceiver
 let nodes: FakeNodes | undefined
 
 beforeEach(async () => {
-  cluster = new TestCluster()
-  for (const server of cluster.servers) server.extras = ['netq-notifier']
   receiver = new WebhookReceiver()
   await receiver.start()
 })
@@ -33,6 +31,12 @@ afterEach(async () => {
   await cluster.end()
   await receiver.stop()
 })
+
+function startCluster(size: 1 | 3 = 3): Promise<void> {
+  cluster = new TestCluster(size)
+  for (const server of cluster.servers) server.extras = ['netq-notifier']
+  return cluster.form()
+}
 
 const config = (name: string, ...words: string[]) => cluster.netq(name, 'config', 'ts', ...words)
 const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
@@ -146,7 +150,7 @@ async function expectCaFileReplicated(): Promise<void> {
 
 describe('notifier in a cluster', () => {
   test('loses none of 1,000 events when the master is killed, and repeats at most one batch', async () => {
-    await cluster.form()
+    await startCluster()
     await addWebhook('ts02')
     await waitForBaseline(cluster.addresses)
     nodes = await FakeNodes.start(cluster, 10, 100)
@@ -178,7 +182,7 @@ describe('notifier in a cluster', () => {
   })
 
   test('shares one configuration, whether edited by command or by hand on any server', async () => {
-    await cluster.form()
+    await startCluster()
     await addWebhook('ts02')
     const text = readFileSync(fileOf('ts03'), 'utf8')
     writeFileSync(
@@ -225,7 +229,7 @@ describe('notifier in a cluster', () => {
   })
 
   test('recovers from a failing receiver, and supports silences, explain, test and flap detection', async () => {
-    await cluster.form()
+    await startCluster(1)
     await addWebhook('ts01')
     nodes = await FakeNodes.start(cluster, 2, 3)
     receiver.answer = () => 503
@@ -247,7 +251,7 @@ describe('notifier in a cluster', () => {
     await waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
 
     const silence = await cluster.netq(
-      'ts02',
+      'ts01',
       'add',
       'notifier',
       'silence',
@@ -261,27 +265,27 @@ describe('notifier in a cluster', () => {
     await until('the silence is active', async () => {
       second.set(1, 'down')
       second.set(1, 'up')
-      return /silenced .*LINK: leaf02 swp2/.test((await cluster.netq('ts03', 'show', 'notifications')).out)
+      return /silenced .*LINK: leaf02 swp2/.test((await cluster.netq('ts01', 'show', 'notifications')).out)
     })
-    const explained = await config('ts03', 'notifier', 'explain', 'hostname', 'leaf02')
+    const explained = await config('ts01', 'notifier', 'explain', 'hostname', 'leaf02')
     expect(explained.out).toContain('Sent to: nowhere, silenced by silence-1')
-    expect((await config('ts03', 'notifier', 'explain', 'severity', 'bogus')).err).toContain(
+    expect((await config('ts01', 'notifier', 'explain', 'severity', 'bogus')).err).toContain(
       'Unknown severity bogus. Valid severities: INFO, WARNING, ERROR, CRITICAL',
     )
-    expect((await config('ts03', 'notifier', 'explain', 'type', 'bogus')).err).toContain(
+    expect((await config('ts01', 'notifier', 'explain', 'type', 'bogus')).err).toContain(
       'Unknown event type bogus. Valid types: Link, BgpSession, ',
     )
-    await cluster.netq('ts03', 'del', 'notifier', 'silence', 'silence-1')
+    await cluster.netq('ts01', 'del', 'notifier', 'silence', 'silence-1')
 
     const before = receiver.events.length
-    expect((await cluster.netq('ts02', 'test', 'channel', 'hook')).out).toBe(
+    expect((await cluster.netq('ts01', 'test', 'channel', 'hook')).out).toBe(
       'hook accepted the test notification\n',
     )
     const messages = receiver.events.slice(before).map(({ message }) => message)
     expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
       'TEST: test notification for hook, sent by an operator',
     ])
-    expect((await cluster.netq('ts02', 'test', 'channel', 'nobody')).err).toContain('Unknown channel nobody')
+    expect((await cluster.netq('ts01', 'test', 'channel', 'nobody')).err).toContain('Unknown channel nobody')
 
     for (let i = 0; i < 3; i++) {
       first.set(2, 'down')
@@ -290,22 +294,22 @@ describe('notifier in a cluster', () => {
       await shows('swp3', 'up')
     }
     await waitForEvent('flapping is reported', /^LINK: leaf01 swp3: .*\(flapping: \d changes within 60 s\)/)
-    const { out } = await cluster.netq('ts02', 'leaf01', 'show', 'notifications')
+    const { out } = await cluster.netq('ts01', 'leaf01', 'show', 'notifications')
     expect(out).toMatch(/^\d+s +hook +default +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
   })
 
   test('does not page for a renamed host, and links its next alert to the console', async () => {
-    await cluster.form()
+    await startCluster(1)
     await cluster.startHistory()
     await cluster.netq('ts01', 'set', 'alert-severity', 'fixed')
     await cluster.netq('ts01', 'add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
     expect(
-      await cluster.netq('ts02', 'add', 'notifier', 'console-url', 'https://netq.example.net'),
+      await cluster.netq('ts01', 'add', 'notifier', 'console-url', 'https://netq.example.net'),
     ).toMatchObject({
       status: 0,
     })
     nodes = await FakeNodes.start(cluster, 2, 3)
-    const show = async (command: string) => (await cluster.netq('ts02', ...command.split(' '))).out
+    const show = async (command: string) => (await cluster.netq('ts01', ...command.split(' '))).out
     const before = new Date().toISOString()
     await nodes.rename(0, 'web01')
     await expect.poll(() => show('show events')).toMatch(/INFO .*web01: was renamed from leaf01/)
@@ -324,7 +328,7 @@ describe('notifier in a cluster', () => {
   })
 
   test('reports a write outage and its recovery once from the master', async () => {
-    await cluster.form()
+    await startCluster()
     await addWebhook('ts01')
     await waitForBaseline(cluster.addresses)
     await cluster.getServer('ts02').kill()
@@ -341,7 +345,7 @@ describe('notifier in a cluster', () => {
   })
 
   test('a server without cts-auth and Redis reports an outage only once the others stop writing', async () => {
-    await cluster.form()
+    await startCluster()
     await addWebhook('ts01')
     const { paths, services } = cluster.getServer('ts03')
     await until('the notifier knows the receiver', () => 'hook' in (readNotifierStatus(paths)?.lanes ?? {}))
@@ -354,7 +358,7 @@ describe('notifier in a cluster', () => {
   })
 
   test('reports a write outage when every Redis hangs', async () => {
-    await cluster.form()
+    await startCluster()
     await addWebhook('ts01')
     await until('all notifiers know the receiver', () =>
       cluster.servers.every(({ paths }) => 'hook' in (readNotifierStatus(paths)?.lanes ?? {})),

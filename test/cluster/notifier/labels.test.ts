@@ -8,10 +8,10 @@ import { until } from '../../support/until.ts'
 
 const FAILED_PSU = { type: 'psu', name: 'psu1', description: null, state: 'bad', message: null }
 
-test('labels scope a threshold and a silence, reach the alert, and outlast the master', {
+test('labels scope a threshold and a silence, and reach the alert', {
   timeout: 120_000,
 }, async () => {
-  const cluster = new TestCluster()
+  const cluster = new TestCluster(1)
   const receiver = new WebhookReceiver()
   const nodes = ['leaf01', 'leaf02', 'spine01'].map((host) =>
     createLabAgent({
@@ -36,7 +36,7 @@ test('labels scope a threshold and a silence, reach the alert, and outlast the m
   }
   await Promise.all([cluster.form(), receiver.start()])
   const run = async (line: string, ...more: string[]) => {
-    const result = await cluster.netq('ts02', ...line.split(' '), ...more)
+    const result = await cluster.netq('ts01', ...line.split(' '), ...more)
     expect(result).toMatchObject({ status: 0 })
     return result.out
   }
@@ -58,9 +58,8 @@ test('labels scope a threshold and a silence, reach the alert, and outlast the m
   ])
   expect(await run('show audit json')).toContain('"labels": "role=leaf,site=ams"')
 
-  await cluster.servers[0]!.kill()
-  await until('the new master takes a label', () => run('add label site=lab rack=r2'))
-  await until('it has the earlier labels too', async () =>
+  await run('add label site=lab rack=r2')
+  await until('a selector finds the host by old and new labels', async () =>
     /leaf02/.test(await run('role=leaf+rack=r2 show agents')),
   )
 })

@@ -10,12 +10,12 @@ import { until } from '../../support/until.ts'
 let cluster: TestCluster
 let exported = ''
 
-async function startCluster() {
-  cluster = new TestCluster()
+async function startCluster(size: 1 | 3) {
+  cluster = new TestCluster(size)
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
 }
-beforeAll(startCluster)
+beforeAll(() => startCluster(3))
 afterAll(() => cluster.end())
 
 const netq = (on, line) => cluster.netq(on, ...line.split(' '))
@@ -102,6 +102,7 @@ it('writes through REST only with the new scope, and audits it without secrets',
   expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +60 /m)
   const { limits } = JSON.parse((await netq('ts01', 'show limits json')).out)
   expect(limits).toContainEqual(expect.objectContaining({ name: 'audit-days', amount: 60 }))
+  expect((await netq('ts02', 'set limit audit-days 7')).out).toContain('audit-days to 7')
   expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +7 /m)
 
   const device = 'devices: {x: {address: 127.0.0.1, port: 16103, credential: own}}'
@@ -113,12 +114,12 @@ it('writes through REST only with the new scope, and audits it without secrets',
   expect((await netq('ts01', 'accept device x')).status).toBe(0)
 })
 
-it('exports the same after a failover, and from a new cluster to which the export was applied', async () => {
+it('exports the same after a failover, and from a new server to which the export was applied', async () => {
   exported = (await netq('ts01', 'export')).out
   await cluster.getServer('ts01').kill()
   await until('ts02 has it', async () => (await netq('ts02', 'export')).out === exported)
   await cluster.end()
-  await startCluster()
+  await startCluster(1)
   expect(await apply('ts01', exported)).toMatchObject({ status: 0, err: '' })
   expect((await netq('ts01', 'export')).out).toBe(exported)
 })
@@ -127,8 +128,8 @@ it('does not call a network healthy that nothing evaluates, nor a server that do
   const { out, status } = await netq('ts01', 'status')
   expect(out).toMatch(/^Network status unknown\n.*\nTelemetry servers: in order\n/s)
   expect(status).toBe(2)
-  await cluster.getServer('ts03').kill()
-  expect(JSON.parse((await netq('ts03', 'status json')).out)).toMatchObject({
+  await cluster.getServer('ts01').kill()
+  expect(JSON.parse((await netq('ts01', 'status json')).out)).toMatchObject({
     network: { level: 'unknown' },
     servers: { state: 'not known' },
     exit: 2,

@@ -10,16 +10,15 @@ import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
 beforeAll(async () => {
-  cluster = new TestCluster()
+  cluster = new TestCluster(1)
   await cluster.form()
 })
 afterAll(() => cluster.end())
 
 /** Creates hosts with one row each. The first `silent` of them have been silent for two minutes. */
 async function hosts(names: readonly string[], silent: number): Promise<void> {
-  const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-  const server = cluster.servers.find(({ address }) => address === master)!
-  const redis = await connect({ host: master, port: REDIS_PORT })
+  const server = cluster.getServer('ts01')
+  const redis = await connect({ host: server.address, port: REDIS_PORT })
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   try {
     for (const [i, name] of names.entries()) {
@@ -34,39 +33,33 @@ async function hosts(names: readonly string[], silent: number): Promise<void> {
   }
 }
 
-/** Returns the hostnames in `netq show agents` on one server. */
-async function fetchHostnames(name: string): Promise<string> {
-  const { out } = await cluster.netq(name, 'show', 'agents', 'json')
+/** Returns the hostnames in `netq show agents`. */
+async function fetchHostnames(): Promise<string> {
+  const { out } = await cluster.netq('ts01', 'show', 'agents', 'json')
   const { agents } = JSON.parse(out) as { agents: { hostname: string }[] }
   return agents.map(({ hostname }) => hostname).join()
 }
 const waitForHosts = (hosts: string) =>
-  until(`every server has ${hosts}`, async () =>
-    (await Promise.all(['ts01', 'ts02', 'ts03'].map(fetchHostnames))).every((actual) => actual === hosts),
-  )
+  until(`the server has ${hosts}`, async () => (await fetchHostnames()) === hosts)
 
-test.each(['ts01', 'ts02'])(
-  'run on %s, removes silent hosts from every server and keeps a live one',
-  async (on) => {
-    await hosts(['vm1', 'vm2', 'vm3'], 2)
-    await waitForHosts('vm1,vm2,vm3')
-    const plan = await cluster.netq(on, 'decommission', 'vm[12]')
-    expect(plan.out).toContain(
-      'vm1 and vm2 would be removed, with all of their current data. The history is retained.\n',
-    )
-    expect(await fetchHostnames(on)).toBe('vm1,vm2,vm3')
-    const done = await cluster.netq(on, 'decommission', 'vm*', 'yes')
-    expect(done).toMatchObject({
-      status: 1,
-      out: 'vm3 is still reporting and cannot be decommissioned. To avoid a page, first run netq silence <hostname> for 1h. Power the node off or stop its agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\nDecommissioned vm1 and vm2.\n',
-    })
-    await waitForHosts('vm3')
-    for (const name of ['ts01', 'ts03']) {
-      const { out } = await cluster.netq(name, 'vm1', 'show', 'interfaces', 'json')
-      expect(JSON.parse(out).link ?? []).toEqual([])
-    }
-  },
-)
+// full-store.test.ts decommissions a host through a replica.
+test('removes silent hosts and keeps a live one', async () => {
+  await hosts(['vm1', 'vm2', 'vm3'], 2)
+  await waitForHosts('vm1,vm2,vm3')
+  const plan = await cluster.netq('ts01', 'decommission', 'vm[12]')
+  expect(plan.out).toContain(
+    'vm1 and vm2 would be removed, with all of their current data. The history is retained.\n',
+  )
+  expect(await fetchHostnames()).toBe('vm1,vm2,vm3')
+  const done = await cluster.netq('ts01', 'decommission', 'vm*', 'yes')
+  expect(done).toMatchObject({
+    status: 1,
+    out: 'vm3 is still reporting and cannot be decommissioned. To avoid a page, first run netq silence <hostname> for 1h. Power the node off or stop its agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\nDecommissioned vm1 and vm2.\n',
+  })
+  await waitForHosts('vm3')
+  const { out } = await cluster.netq('ts01', 'vm1', 'show', 'interfaces', 'json')
+  expect(JSON.parse(out).link ?? []).toEqual([])
+})
 
 test('reports a live or unknown host, and changes nothing', async () => {
   await hosts(['leaf01'], 0)

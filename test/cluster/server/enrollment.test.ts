@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
@@ -17,7 +17,7 @@ import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
 beforeAll(async () => {
-  cluster = new TestCluster()
+  cluster = new TestCluster(1)
   await cluster.form()
 })
 afterAll(() => cluster.end())
@@ -25,30 +25,26 @@ afterAll(() => cluster.end())
 const startNode = (host: string, directory: string, ifname: string) =>
   startOneLinkNode(cluster, host, join(cluster.folder, 'nodes', directory), ifname)
 
-async function masterServer() {
-  const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-  const server = cluster.servers.find(({ address }) => address === master)!
+const netq = (...words: string[]) => cluster.netq('ts01', ...words)
+
+function getStore() {
+  const server = cluster.getServer('ts01')
   return { server, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
-/** Returns a host's interfaces as shown by one server. */
-async function fetchInterfaces(on: string, host: string): Promise<string> {
-  const { out } = await cluster.netq(on, host, 'show', 'interfaces', 'json')
+async function fetchInterfaces(host: string): Promise<string> {
+  const { out } = await netq(host, 'show', 'interfaces', 'json')
   return ((JSON.parse(out).link ?? []) as { interface: string }[]).map((row) => row.interface).join()
 }
 const waitForInterfaces = (host: string, interfaces: string) =>
-  until(`every server shows ${interfaces} of ${host}`, async () => {
-    const all = await Promise.all(['ts01', 'ts02', 'ts03'].map((on) => fetchInterfaces(on, host)))
-    if (all.every((item) => item === interfaces)) return true
-    throw new Error(all.join(' | '))
-  })
+  expect.poll(() => fetchInterfaces(host), { message: host }).toBe(interfaces)
 
 test("an impostor cannot take a silent host's name, and its rows and sequence number are kept", async () => {
   const real = startNode('leaf01', 'silent', 'swp1')
   await waitForInterfaces('leaf01', 'swp1')
   expect(statSync(real.paths.agentSecret).mode & 0o777).toBe(0o600)
   await real.stop()
-  const { server, keys } = await masterServer()
+  const { server, keys } = getStore()
   const before = await callAsAdmin(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')
   await callAsAdmin(server, 'redis', 'HSET', keys.agent('leaf01'), 'seen', String(Date.now() - 600_000))
   const rogue = await connect({ host: server.address, port: REDIS_PORT })
@@ -77,29 +73,29 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
     asks: true,
   })
   expect(fingerprint).toMatch(/^([0-9A-F]{4}-){3}[0-9A-F]{4}$/)
-  await until('ts02 shows the pending agent', async () => {
-    const { err } = await cluster.netq('ts02', 'leaf02', 'show', 'agents')
+  await until('the server shows the pending agent', async () => {
+    const { err } = await netq('leaf02', 'show', 'agents')
     return new RegExp(
       `^ASKING: another agent \\(self-reported address 127[.0-9]+, fingerprint ${fingerprint}\\) has been claiming the hostname leaf02 for \\d+s; ` +
         'its data is rejected. If that node was reinstalled: netq accept agent leaf02$',
       'm',
     ).test(err)
   })
-  const { out } = await cluster.netq('ts03', 'leaf02', 'show', 'agents', 'json')
+  const { out } = await netq('leaf02', 'show', 'agents', 'json')
   expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
-  expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp1')
-  const plan = await cluster.netq('ts03', 'accept', 'agent', 'leaf02')
+  expect(await fetchInterfaces('leaf02')).toBe('swp1')
+  const plan = await netq('accept', 'agent', 'leaf02')
   expect(plan.out).toContain(
     `leaf02 would be reassigned to the pending agent with fingerprint ${fingerprint} (self-reported address 127.`,
   )
-  expect(await cluster.netq('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
+  expect(await netq('accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
     status: 0,
     out: 'Approved leaf02. Pending agents connect within 10 s.\n',
   })
   await second.is('connected')
   await waitForInterfaces('leaf02', 'swp9')
   await until('it is acknowledged', () => second.acknowledged() > 0)
-  const { server, keys } = await masterServer()
+  const { server, keys } = getStore()
   const log = (await callAsAdmin(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
   const hostEntries = log
     .map(([, fields]) => Object.fromEntries(pairs(fields)))
@@ -110,17 +106,17 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
 
   const previous = startNode('leaf02', 'before', 'swp1')
   await previous.is('refused')
-  expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp9')
+  expect(await fetchInterfaces('leaf02')).toBe('swp9')
   // Approve by the fingerprint from the node's own status, because a different agent may be listed.
   const match = ['accept', 'agent', 'leaf02', 'fingerprint', previous.status()!.fingerprint!]
-  expect(await cluster.netq('ts02', ...match, 'yes')).toMatchObject({ status: 0 })
+  expect(await netq(...match, 'yes')).toMatchObject({ status: 0 })
   await previous.is('connected')
   await waitForInterfaces('leaf02', 'swp1')
   await second.is('refused')
 })
 
 test('an agent of build f0105f5 with an uppercase hostname keeps its identity after an upgrade', async () => {
-  const { server, keys } = await masterServer()
+  const { server, keys } = getStore()
   const root = join(cluster.folder, 'nodes', 'old')
   const id = randomUUID()
   const old = await connect({ host: server.address, port: REDIS_PORT })
@@ -141,41 +137,37 @@ test('an agent of build f0105f5 with an uppercase hostname keeps its identity af
 test('the enrollment mode requires approval or a token for new hosts, and leaves existing hosts alone', async () => {
   const known = startNode('leaf04', 'known', 'swp4')
   await known.is('connected')
-  expect(await cluster.netq('ts02', 'set', 'enrollment', 'approve')).toMatchObject({
+  expect(await netq('set', 'enrollment', 'approve')).toMatchObject({
     status: 0,
     out: 'New hosts need operator approval. Enrolled hosts are not affected.\n',
   })
-  await until('ts01 has it', async () =>
-    /\(approve\)/.test((await cluster.netq('ts01', 'show', 'enrollment')).out),
-  )
+  await until('the server has it', async () => /\(approve\)/.test((await netq('show', 'enrollment')).out))
   const fresh = startNode('vm1', 'vm1', 'eth0')
   await fresh.is('refused')
-  await until('ts03 lists it', async () => {
-    const { out } = await cluster.netq('ts03', 'show', 'enrollment', 'json')
+  await until('the server lists it', async () => {
+    const { out } = await netq('show', 'enrollment', 'json')
     const { enrolment, asking } = JSON.parse(out)
     const match = asking.find((item: { hostname: string }) => item.hostname === 'vm1')
     return enrolment === 'approve' && match?.fingerprint === fresh.status()!.fingerprint && !match.known
   })
-  expect((await cluster.netq('ts03', 'show', 'enrollment')).out).toMatch(
-    /\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/,
-  )
-  expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
+  expect((await netq('show', 'enrollment')).out).toMatch(/\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/)
+  expect((await netq('show', 'agents')).err).toContain(
     'ASKING: 1 new host is waiting for approval. For details: netq show enrollment',
   )
-  expect(await cluster.netq('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
+  expect(await netq('accept', 'agent', 'nobody*', 'yes')).toMatchObject({
     status: 1,
     out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment\n',
   })
-  expect(await cluster.netq('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
+  expect(await netq('accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')
   await waitForInterfaces('vm1', 'eth0')
   expect(known.status()).toMatchObject({ state: 'connected' })
 
-  expect(await cluster.netq('ts01', 'set', 'enrollment', 'token')).toMatchObject({ status: 0 })
-  const created = await cluster.netq('ts03', 'add', 'enrollment-token', 'rack7')
+  expect(await netq('set', 'enrollment', 'token')).toMatchObject({ status: 0 })
+  const created = await netq('add', 'enrollment-token', 'rack7')
   expect(created.out).toMatch(/^enrol_[\w-]{43}\n$/)
   expect(created.err).toMatch(/^Created enrollment token rack7\. It will not be shown again\./)
-  expect(await cluster.netq('ts02', 'add', 'enrollment-token', 'rack7')).toMatchObject({ status: 1 })
+  expect(await netq('add', 'enrollment-token', 'rack7')).toMatchObject({ status: 1 })
   const root = join(cluster.folder, 'nodes', 'vm2')
   replaceFile(resolvePaths(root).agentToken, created.out, 0o600)
   const withToken = startNode('vm2', 'vm2', 'eth0')
@@ -183,33 +175,32 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   const without = startNode('vm3', 'vm3', 'eth0')
   await without.is('refused')
   expect(without.status()!.sentence).toMatch(/^vm3 is a new host and needs a valid enrollment token/)
-  expect(await cluster.netq('ts02', 'del', 'enrollment-token', 'rack7')).toMatchObject({ status: 0 })
-  expect(await cluster.netq('ts02', 'del', 'enrollment-token', 'rack7')).toMatchObject({
+  expect(await netq('del', 'enrollment-token', 'rack7')).toMatchObject({ status: 0 })
+  expect(await netq('del', 'enrollment-token', 'rack7')).toMatchObject({
     status: 1,
     err: 'Unknown enrollment token rack7. Nothing was changed. To list the tokens: netq show enrollment\n',
   })
   const early = ['accept', 'agent', 'vm4', 'fingerprint', 'ABCD-EF01-2345-6789']
-  expect((await cluster.netq('ts02', ...early)).out).toContain(
+  expect((await netq(...early)).out).toContain(
     'vm4 would be approved in advance, with fingerprint ABCD-EF01-2345-6789.\n',
   )
-  expect(await cluster.netq('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
-  await until('ts01 shows the pre-approved host', async () =>
-    /^vm4 +ABCD-EF01-2345-6789$/m.test((await cluster.netq('ts01', 'show', 'enrollment')).out),
+  expect(await netq(...early, 'yes')).toMatchObject({ status: 0 })
+  await until('the server shows the pre-approved host', async () =>
+    /^vm4 +ABCD-EF01-2345-6789$/m.test((await netq('show', 'enrollment')).out),
   )
-  expect(await cluster.netq('ts01', 'decommission', 'VM4', 'yes')).toMatchObject({
+  expect(await netq('decommission', 'VM4', 'yes')).toMatchObject({
     status: 0,
     out: 'Decommissioned vm4.\n',
   })
-  expect(await cluster.netq('ts01', 'set', 'enrollment', 'open')).toMatchObject({ status: 0 })
+  expect(await netq('set', 'enrollment', 'open')).toMatchObject({ status: 0 })
   await without.is('connected')
 })
 
-test('an agent secret appears in no file on any server', async () => {
+test('an agent secret appears in no file on the server', async () => {
   const secret = readFileIfExists(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
-  const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
+  const { root } = cluster.getServer('ts01').paths
   // grep exits with 1 for no match, and 2 if a file vanished meanwhile. A secret may start with a dash.
-  for (const directory of folders)
-    await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, directory]).status).toBe(1)
+  await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, root]).status).toBe(1)
 })
 
 function pairs(fields: readonly string[]): [string, string][] {

@@ -13,13 +13,11 @@ let cluster: TestCluster
 let server: LabServer
 let ca: TestCa
 beforeAll(async () => {
-  cluster = new TestCluster()
-  cluster.servers.splice(1)
+  cluster = new TestCluster(1)
   server = cluster.servers[0]!
   server.startsNetqdOnDemand = false
   ca = new TestCa(join(cluster.folder, 'ca'))
-  await cluster.start()
-  await cluster.waitUntilStandalone('ts01')
+  await cluster.form()
 })
 afterAll(() => cluster.end())
 

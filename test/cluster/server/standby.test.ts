@@ -47,13 +47,14 @@ test('the console releases its memory, and answers the next request in the same 
   expect(readPid(getServer(), 'netq-gui')).toBe(pid)
 })
 
-test('pollers without devices release their memory, and all resume when one server gets a device', async () => {
+test('pollers without devices release their memory, and all resume when a replica gets a device', async () => {
   const snmpd = new LabSnmpd({ lines: ['sysName Edge-1'] })
   onTestFinished(() => snmpd.remove())
   await snmpd.start()
   const countIdle = () => cluster.servers.filter((server) => isOnStandby('netq-poller', server)).length
-  const run = (line: string) => cluster.netq('ts01', ...line.split(' '))
+  const run = (line: string) => cluster.netq('ts02', ...line.split(' '))
   await run(`add credential campus snmp-v2c community ${V2C_LOGIN.community}`)
+  await until('the replica has it', async () => (await run('show credentials')).out.includes('campus'))
   await until('all pollers are on standby', () => countIdle() === 3)
   expect(await run(`add device 127.0.0.1 credential campus port ${snmpd.port}`)).toMatchObject({ status: 0 })
   await until('all pollers have resumed', () => countIdle() === 0)

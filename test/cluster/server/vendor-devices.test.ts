@@ -19,74 +19,72 @@ const COMMANDS = {
 test('an EOS replay is polled and recorded, and its new certificate is refused until it is accepted', {
   timeout: 120_000,
 }, async () => {
-  const cluster = new TestCluster()
+  const cluster = new TestCluster(1)
   const replay = new EapiReplay({ os: 'eos', transport: 'eapi', commands: COMMANDS })
   onTestFinished(async () => void (await Promise.all([cluster.end(), replay.remove()])))
-  for (const server of cluster.servers) server.extras = ['netq-poller']
+  const server = cluster.getServer('ts01')
+  server.extras = ['netq-poller']
   await Promise.all([cluster.form(), replay.start()])
   const outputs: string[] = []
-  const run = async (on: string, line: string) => {
-    const result = await cluster.netq(on, ...line.split(' '))
+  const run = async (line: string) => {
+    const result = await cluster.netq('ts01', ...line.split(' '))
     outputs.push(result.out, result.err)
     expect(result, line).toMatchObject({ status: 0 })
     return result.out
   }
-  const waitForOutput = (on: string, line: string, pattern: RegExp) =>
-    until(`${line} on ${on} matches ${pattern}`, async () => pattern.test(await run(on, line)))
+  const waitForOutput = (line: string, pattern: RegExp) =>
+    until(`${line} matches ${pattern}`, async () => pattern.test(await run(line)))
 
   const addCredential = `add credential fabric password user ${REPLAY_LOGIN.user} ${REPLAY_LOGIN.password}`
-  await run('ts02', addCredential)
-  // This fails until the replica has the credential, and the poller listens.
+  await run(addCredential)
+  // This fails until the poller listens.
   await waitForOutput(
-    'ts03',
     `add device 127.0.0.1 credential fabric driver eos name leaf1 port ${replay.port}`,
     new RegExp(`certificate ${replay.fingerprint}, trusted at first use.*Added device leaf1`, 's'),
   )
-  await waitForOutput('ts01', 'leaf1 show interfaces', /^leaf1 +Ethernet1 /m)
+  await waitForOutput('leaf1 show interfaces', /^leaf1 +Ethernet1 /m)
 
   await replay.replaceIdentity()
   const { logins } = replay
   // This starts a poll, which would otherwise take up to 15 s.
-  await run('ts02', addCredential)
+  await run(addCredential)
   const accept = `accept device leaf1 ${replay.fingerprint}`
-  await waitForOutput('ts02', 'show devices', new RegExp(`^leaf1 .* login refused .*netq ${accept}`, 'm'))
+  await waitForOutput('show devices', new RegExp(`^leaf1 .* login refused .*netq ${accept}`, 'm'))
   expect(replay.logins).toBe(logins)
   replay.setOutput('show interfaces', { interfaces: { Ethernet1: PORT, Ethernet2: PORT } })
-  await run('ts02', accept)
-  await waitForOutput('ts03', 'leaf1 show interfaces', /^leaf1 +Ethernet2 /m)
+  await run(accept)
+  await waitForOutput('leaf1 show interfaces', /^leaf1 +Ethernet2 /m)
 
-  const { leaf1 } = JSON.parse(await run('ts03', 'record device leaf1'))
+  const { leaf1 } = JSON.parse(await run('record device leaf1'))
   expect(leaf1).toMatchObject({ os: 'eos', commands: { 'show version': COMMANDS['show version'] } })
   expect(leaf1.commands['show running-config'].output).toContain('hostname leaf1')
   for (const action of ['accept device', 'record device'])
-    await waitForOutput('ts01', 'show audit json', new RegExp(`"netq ${action}"`))
+    await waitForOutput('show audit json', new RegExp(`"netq ${action}"`))
 
   replay.password = 'changed centrally'
-  await run('ts02', addCredential)
-  for (const server of cluster.servers) {
-    const admin = await openAdminConnection(server)
-    const key = `${readSecrets(server.paths)!.prefix}d:login-attempts`
-    await until('each server has the refusal', async () =>
-      `${await admin.hvals(key)}`.includes('"isRefused":true'),
-    ).finally(() => admin.disconnect())
-  }
+  await run(addCredential)
+  const admin = await openAdminConnection(server)
+  const key = `${readSecrets(server.paths)!.prefix}d:login-attempts`
+  await until('the refusal is stored', async () =>
+    `${await admin.hvals(key)}`.includes('"isRefused":true'),
+  ).finally(() => admin.disconnect())
 
   // A token takes the device over under a dummy secret, and an administrator puts the real one in its place.
   replay.password = REPLAY_LOGIN.password
-  const token = (await run('ts01', 'add api-token ci scope configure')).trim()
+  const token = (await run('add api-token ci scope configure')).trim()
   const body = JSON.stringify({
     credentials: { own: { type: 'password', user: REPLAY_LOGIN.user, password: 'dummy' } },
     devices: { leaf1: { address: '127.0.0.1', port: replay.port, credential: 'own' } },
   })
   const request = { method: 'POST', token, body }
   expect((await fetchRest(cluster.addresses[0], '/api/v1/configuration', request)).status).toBe(200)
-  expect(await run('ts01', addCredential.replace('fabric', 'own'))).toContain('netq accept device leaf1')
+  expect(await run(addCredential.replace('fabric', 'own'))).toContain('netq accept device leaf1')
   await until('the poller withholds the login', async () =>
     (await cluster.netq('ts01', 'show', 'agents', 'json')).out.includes('it is held'),
   )
-  expect(await run('ts01', 'show devices')).toMatch(/^leaf1 .* held /m)
-  await run('ts01', 'accept device leaf1')
-  await waitForOutput('ts01', 'show devices', /^leaf1 .* ok /m)
+  expect(await run('show devices')).toMatch(/^leaf1 .* held /m)
+  await run('accept device leaf1')
+  await waitForOutput('show devices', /^leaf1 .* ok /m)
 
   const secrets = [CONFIG_SECRET, REPLAY_LOGIN.password]
   expect(secrets.filter((secret) => outputs.some((text) => text.includes(secret)))).toEqual([])

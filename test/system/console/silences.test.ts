@@ -6,7 +6,7 @@ import { TestConsoles } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
 
 const FAILED_PSU = { type: 'psu', name: 'psu1', state: 'bad' }
-const consoles = new TestConsoles()
+const consoles = new TestConsoles(1)
 
 beforeEach(needsBrowser)
 beforeAll(() => consoles.start())

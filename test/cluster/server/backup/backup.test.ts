@@ -74,8 +74,7 @@ describe('on a standalone server', () => {
   let others: RecordingAgents | undefined
   let server: LabServer
   beforeAll(async () => {
-    cluster = new TestCluster()
-    cluster.servers.splice(1)
+    cluster = new TestCluster(1)
     server = cluster.servers[0]!
     agents = new RecordingAgents()
     await cluster.start()
@@ -268,7 +267,7 @@ describe('on a standalone server', () => {
       [
         'new.gz',
         gzipSync(Buffer.concat([plain, Buffer.from(other)])),
-        /format 99; this version reads format 1\)\. Nothing/,
+        /format 99; this version reads format 2\)\. Nothing/,
       ],
       ['away.gz', '', /does not exist\. Nothing was changed/],
     ]
@@ -315,8 +314,7 @@ describe('on a standalone server', () => {
     // The agents resend what Redis had not written yet.
     await expect.poll(() => testAgents.findViolations(server, whole)).toEqual([])
 
-    const other = new TestCluster()
-    other.servers.splice(1)
+    const other = new TestCluster(1)
     const [empty] = other.servers as [LabServer]
     try {
       await other.start()
