@@ -1,5 +1,5 @@
+import { toCheckKeyword } from '../../../src/base/text/format/check-keyword.ts'
 import { formatSiUnits } from '../../../src/base/text/format/units.ts'
-import { toCheckKeyword } from '../../../src/query/definitions/check-specs.ts'
 import {
   type FullTopology,
   type LinkState,
