@@ -22,6 +22,8 @@ interface SystemDefinition {
   readonly extra: readonly string[]
   /** Libraries that are also installed for arm64. */
   readonly arm64?: readonly string[]
+  /** Packages that apt adds to a copy of the image. That is quicker than another run of debootstrap. */
+  readonly added?: readonly string[]
 }
 
 /** Minimal Debian systems with netq's dependencies, so that the packages install offline. */
@@ -33,7 +35,7 @@ const SYSTEMS = {
     // debootstrap does not resolve the virtual package through which Ansible needs cffi.
     extra: [...REDIS_PACKAGES, 'ansible-core', 'python3-cffi-backend', 'openssh-server'],
   },
-  'debian-12-setup': { suite: 'bookworm', extra: [...REDIS_PACKAGES, 'curl', 'rpm', 'lldpd'] },
+  'debian-12-setup': { suite: 'bookworm', extra: REDIS_PACKAGES, added: ['curl', 'rpm', 'lldpd'] },
   'debian-13': { suite: 'trixie', extra: [...REDIS_PACKAGES, 'frr', 'lldpd', 'ethtool'] },
   'debian-13-valkey': { suite: 'trixie', extra: ['valkey-server', 'valkey-sentinel'] },
   'debian-13-fabric': {
@@ -50,6 +52,16 @@ const KERNEL_PACKAGES = [
   // libedit2 is for chrony, which conflicts with ntpsec and is only unpacked.
   ...['libteam-utils', 'ntpsec', 'libedit2', 'fping'],
 ]
+/** Installs its arguments without starting their services, and leaves apt as empty as it was. */
+const ADD_PACKAGES_SCRIPT = `set -e
+printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
+chmod +x /usr/sbin/policy-rc.d
+apt-get update
+apt-get install --yes --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"
+apt-get clean
+rm -r /usr/sbin/policy-rc.d /var/lib/apt/lists/*`
+/** Only ends a hang. */
+const DERIVE_TIMEOUT_MS = 600_000
 /** The user name in the NetQ HA guide. */
 export const OPERATOR = 'cumulus'
 
@@ -83,16 +95,46 @@ export function ensureBaseImage({
   kernel = false,
   timeoutS = 600,
 } = {}): string {
-  const { suite, extra, arm64 = [] }: SystemDefinition = SYSTEMS[system]
+  const definition: SystemDefinition = SYSTEMS[system]
+  const image = ensureBootstrapped(definition, kernel, timeoutS)
+  return definition.added ? ensureDerivedImage(image, ADD_PACKAGES_SCRIPT, definition.added) : image
+}
+
+/** Returns a cached copy of an image, in which a shell script has run with these arguments. */
+export function ensureDerivedImage(parent: string, script: string, args: readonly string[]): string {
+  const digest = createHash('sha256').update(`${script} ${args}`).digest('hex')
+  return ensureDirectory(`${parent}-image-${digest.slice(0, 8)}`, (staging) => {
+    execFileSync('cp', ['-a', parent, staging])
+    execFileSync('chroot', [staging, 'sh', '-c', script, 'sh', ...args], {
+      env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+      stdio: 'pipe',
+      timeout: DERIVE_TIMEOUT_MS,
+    })
+  })
+}
+
+/** Unless the directory exists, builds it under another name, so that it is never seen incomplete. */
+function ensureDirectory(directory: string, build: (staging: string) => void): string {
+  if (existsSync(directory)) return directory
+  const staging = `${directory}.${process.pid}`
+  try {
+    build(staging)
+    // A concurrent run may have created it.
+    if (!existsSync(directory)) renameSync(staging, directory)
+  } finally {
+    rmSync(staging, { recursive: true, force: true })
+  }
+  return directory
+}
+
+function ensureBootstrapped(definition: SystemDefinition, kernel: boolean, timeoutS: number): string {
+  const { suite, extra, arm64 = [] } = definition
   const packages = [...SYSTEM_PACKAGES, ...extra, ...NETQ_PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
   const name = createHash('sha256')
     .update(`2 ${suite} ${[...packages, ...arm64].join()}`)
     .digest('hex')
     .slice(0, 12)
-  const image = join(ensureLabCache(), `debian-${suite}-${name}`)
-  if (existsSync(image)) return image
-  const staging = `${image}.${process.pid}`
-  try {
+  return ensureDirectory(join(ensureLabCache(), `debian-${suite}-${name}`), (staging) => {
     const from = findMirror()
     process.stderr.write(`Building the base image from ${from}; this takes a few minutes, once\n`)
     const argv = ['--variant=minbase', `--include=${packages.join()}`, suite, staging, from]
@@ -106,12 +148,7 @@ export function ensureBaseImage({
     }
     if (arm64.length > 0) installArm64Libraries(staging, arm64, timeoutS)
     prepare(staging)
-    // A concurrent run may have created it.
-    if (!existsSync(image)) renameSync(staging, image)
-  } finally {
-    rmSync(staging, { recursive: true, force: true })
-  }
-  return image
+  })
 }
 
 function installArm64Libraries(image: string, names: readonly string[], timeoutS: number): void {
