@@ -76,6 +76,7 @@ export class Machine implements CommandTarget {
   private readonly options: MachineOptions
   private readonly onExit = () => this.remove()
   private nspawn: ChildProcess | undefined
+  private initPid: number | undefined
 
   constructor(options: MachineOptions) {
     this.options = options
@@ -104,7 +105,10 @@ export class Machine implements CommandTarget {
   async boot(): Promise<void> {
     const { base, folder, network, netAdmin } = this.options
     const [root, upper, work] = ['root', 'upper', 'work'].map((name) => join(folder, name))
-    const disk = `lowerdir=${base},upperdir=${upper},workdir=${work}`
+    // `volatile` skips fsync, which proves nothing here: the host's page cache survives `cutPower`. The kernel
+    // marks such a disk, and does not mount it again while the mark exists.
+    const disk = `lowerdir=${base},upperdir=${upper},workdir=${work},volatile`
+    rmSync(join(work!, 'work/incompat/volatile'), { recursive: true, force: true })
     const argv = [
       ...['--quiet', '--boot', `--directory=${root}`, `--machine=${this.name}`, '--console=read-only'],
       ...[`--network-namespace-path=${network}`, '--resolv-conf=off', '--register=no', '--keep-unit'],
@@ -229,16 +233,21 @@ export class Machine implements CommandTarget {
     const parent = this.nspawn?.pid
     if (parent === undefined || this.nspawn?.exitCode !== null || this.nspawn.signalCode !== null)
       return undefined
-    for (const name of readdirSync('/proc')) {
-      if (!/^\d+$/.test(name)) continue
-      try {
-        const stat = readFileSync(`/proc/${name}/stat`, 'utf8')
-        const [state, of] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-        if (Number(of) === parent && state !== 'Z') return Number(name)
-      } catch {
-        // The process exited after it was listed.
-      }
+    if (this.initPid === undefined || !isRunningChild(this.initPid, parent)) {
+      const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+      this.initPid = pids.find((pid) => isRunningChild(pid, parent))
     }
-    return undefined
+    return this.initPid
+  }
+}
+
+function isRunningChild(pid: number, parent: number): boolean {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    const [state, actualParent] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    return Number(actualParent) === parent && state !== 'Z'
+  } catch {
+    // The process has exited.
+    return false
   }
 }
