@@ -70,9 +70,7 @@ async function main(args: string[]): Promise<void> {
         )
         if (hasDownloads) downloads.push(file)
         if (!hasDownloads || name !== 'netq-agent') continue
-        await step(`Building the RPM and the tarball for ${arch}`, () => {
-          downloads.push(...buildPortablePackages(build, file.replace(/\.deb$/, '')))
-        })
+        downloads.push(...(await buildPortable(build, file)))
       }
     }
     const staging = join(folder, 'downloads')
@@ -92,6 +90,28 @@ interface DebBuild {
   readonly staging: string
 }
 
+/** Compression takes most of the time, and each run of the machines tier asks for the packages. */
+function buildUnlessCurrent(name: string, digest: string, files: readonly string[], build: () => void): void {
+  const stamp = join(root, 'dist', `.${name}-built-from`)
+  const describeBuild = () => [digest, ...files.map(md5)].join(' ')
+  if ([stamp, ...files].every(existsSync) && readFileSync(stamp, 'utf8') === describeBuild()) return
+  build()
+  writeFileSync(stamp, describeBuild())
+}
+
+/** Returns the paths of the RPM and the tarball that have the files of this netq-agent package. */
+async function buildPortable(build: DebBuild & { readonly arch: Arch }, deb: string): Promise<string[]> {
+  const stem = deb.replace(/\.deb$/, '')
+  const files = [`${stem}.rpm`, `${stem}.tar.gz`]
+  const sources = ['package.json', 'scripts/deb-contents.ts', 'scripts/portable-packages.ts']
+  const inputs = [deb, ...sources.map((path) => join(root, path))]
+  const digest = [hashTree(join(root, 'packaging/portable')), ...inputs.map(md5)].join(' ')
+  await step(`Building the RPM and the tarball for ${build.arch}`, () =>
+    buildUnlessCurrent(`portable-${build.arch}`, digest, files, () => buildPortablePackages(build, stem)),
+  )
+  return files
+}
+
 /** Returns the path of the package. */
 async function buildDeb(
   name: Package | 'netq-downloads',
@@ -106,16 +126,12 @@ async function buildDeb(
     writeControl(name, build)
     normalize(staging, time)
     mkdirSync(dirname(file), { recursive: true })
-    // Compression takes most of the time, and each run of the machines tier asks for the packages.
-    const stamp = join(root, 'dist', `.${name}-${arch}-built-from`)
-    const digest = hashTree(staging)
-    const describeBuild = () => `${digest} ${md5(file)}`
-    if (existsSync(file) && existsSync(stamp) && readFileSync(stamp, 'utf8') === describeBuild()) return
-    // Another test run may be installing the previous file.
-    const partial = `${file}.${process.pid}`
-    pack(staging, partial, time, name !== 'netq-downloads')
-    renameSync(partial, file)
-    writeFileSync(stamp, describeBuild())
+    buildUnlessCurrent(`${name}-${arch}`, hashTree(staging), [file], () => {
+      // Another test run may be installing the previous file.
+      const partial = `${file}.${process.pid}`
+      pack(staging, partial, time, name !== 'netq-downloads')
+      renameSync(partial, file)
+    })
   })
   process.stdout.write(`${file}\n`)
   return file

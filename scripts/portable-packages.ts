@@ -38,11 +38,8 @@ function run(program: string, args: readonly string[], time: Date): void {
   if (status !== 0) throw new SetupError(`${program} exited with status ${status}: ${stderr.trim()}`)
 }
 
-/** Writes `<stem>.rpm` and `<stem>.tar.gz`, and returns their paths. */
-export function buildPortablePackages(
-  { staging, version, arch, time }: PortableBuild,
-  stem: string,
-): string[] {
+/** Writes `<stem>.rpm` and `<stem>.tar.gz`. */
+export function buildPortablePackages({ staging, version, arch, time }: PortableBuild, stem: string): void {
   const scratch = join(dirname(staging), `portable-${arch}`)
   const top = join(scratch, `netq-agent-${version}`)
   const files = join(top, 'root')
@@ -75,7 +72,6 @@ export function buildPortablePackages(
     time,
   )
   rmSync(scratch, { recursive: true })
-  return [`${stem}.rpm`, `${stem}.tar.gz`]
 }
 
 /** The package owns only the directories that are named after netq. */
