@@ -8,11 +8,12 @@ import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { saveLogsOnFailure } from '../support/machines.ts'
+import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const HOSTS = [...SERVERS, 'switch']
-const PREVIOUS = { netq_version: '0.1.0' }
+const PREVIOUS = { netq_version: LAST_RELEASE.version }
 const RUN_TIMEOUT_MS = 600_000
 /** The machines reach no mirror. */
 const INVENTORY = `
@@ -96,7 +97,7 @@ function defineTests(): void {
     await Promise.all(cluster.set.machines.map((machine) => machine.boot()))
     for (const path of ['package.json', 'packaging/ansible', 'dist/deb'])
       cpSync(join(ROOT, path), inCheckout(path), { recursive: true })
-    cpSync(buildCommit('4e69027').packages, inCheckout('dist/deb'), { recursive: true })
+    cpSync(buildCommit(LAST_RELEASE.commit).packages, inCheckout('dist/deb'), { recursive: true })
     mkdirSync(join(on('switch').root, 'root/.ssh'), { recursive: true })
     await on('switch').system('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', '/root/.ssh/id_ed25519')
     for (const { root } of cluster.set.machines) {
@@ -124,7 +125,7 @@ function defineTests(): void {
   it('installs the previous release and forms a cluster, and a second run changes nothing', async () => {
     await expectSuccess(PREVIOUS)
     expect(await cluster.findMaster()).toBe('ts01')
-    await expectAgents('0.1.0')
+    await expectAgents(LAST_RELEASE.version)
     await cluster.run('ts01', 'netq config ts add server 10.0.0.6 10.0.0.5 10.0.0.7')
     await expectNoChange(PREVIOUS)
     expect(await cluster.findMaster()).toBe('ts02')

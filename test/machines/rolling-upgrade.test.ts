@@ -5,30 +5,33 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { buildCommit } from '../../lab/cluster/commit-build.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../src/base/protocol/version.ts'
+import { PROTOCOL_VERSION } from '../../src/base/protocol/version.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/machines.ts'
-import { waitForRedisUser } from '../support/redis-user.ts'
-import { RELEASES } from '../support/release.ts'
+import { REDIS_USER_CHECK } from '../support/redis-user.ts'
+import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
+// test/system/server/rolling-upgrade.test.ts kills the master at each stage of this upgrade.
+
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
+const PREVIOUS = { version: LAST_RELEASE.version, protocol: LAST_RELEASE.protocol }
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120
-/** A loopback address of ts01, which no agent uses. */
-const STRANGER = '127.0.0.99'
 
+const TITLE = `a rolling upgrade from ${PREVIOUS.version}`
 const skipReason = findMachineBlocker()
-if (skipReason !== undefined) it('a rolling upgrade', () => skip(skipReason))
-else describe.each(RELEASES)('a rolling upgrade from $version', defineTests)
+if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
+else describe(TITLE, defineTests)
 
-function defineTests(previous: (typeof RELEASES)[number]): void {
+function defineTests(): void {
   let directory: string
   let cluster: MachineCluster
   /** A time before the upgrade, in ms since the epoch, and the interfaces that the old release had for it. */
   let before: { time: number; interfaces: object[] }
+  const upgraded: string[] = []
 
   const query = async (name: string, command: string) =>
     JSON.parse(await cluster.run(name, `netq ${command} json`))
@@ -39,7 +42,6 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     const options = {
       host: cluster.set.getMachine('ts01').address,
       port: QUERY_HTTPS_PORT,
-      localAddress: STRANGER,
       method: 'POST',
       path: '/v1/show',
       rejectUnauthorized: false,
@@ -50,22 +52,35 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     return (await cluster.run('ts01', `/usr/lib/netq/node -e '${script}'`)).trim()
   }
 
-  /** Changes a replicated setting through each server, whichever release it and the master run. */
-  const expectSettingsToReplicate = async () => {
-    for (const writer of SERVERS)
-      for (const probes of ['on', 'off']) {
-        await cluster.run(writer, `netq set probes ${probes}`)
-        await Promise.all(
-          SERVERS.map((reader) =>
-            expect.poll(() => query(reader, 'config ts show probes')).toMatchObject({ probes }),
-          ),
-        )
-      }
+  const readFormats = () => Promise.all(SERVERS.map((name) => cluster.readStoreFormat(name)))
+
+  /** Resolves to the output of apt, once the cluster is healthy and shows each server's release. */
+  async function upgradeServer(name: string): Promise<string> {
+    const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
+    const output = await cluster.set.getMachine(name).install(packages)
+    upgraded.push(name)
+    await cluster.waitUntilHealthy()
+    for (const peer of SERVERS) {
+      const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
+      expect(report, `${peer} as seen by ${name}`).toMatchObject(upgraded.includes(peer) ? CURRENT : PREVIOUS)
+    }
+    return output
+  }
+
+  /** Lists the backups that the servers have logged for a migration. */
+  async function listMigrationBackups(): Promise<{ server: string; path: string }[]> {
+    const backups = []
+    for (const server of SERVERS) {
+      const log = await cluster.run(server, 'sudo journalctl --unit=cts-auth --output=cat')
+      for (const [, path] of log.matchAll(/migrated the store to format 2; .* is (\S+)/g))
+        backups.push({ server, path: path! })
+    }
+    return backups
   }
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
-    cluster = new MachineCluster(directory, buildCommit(previous.commit))
+    cluster = new MachineCluster(directory, buildCommit(LAST_RELEASE.commit))
     await cluster.start()
     await until(
       'all interfaces are stored',
@@ -88,65 +103,62 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
 
   saveLogsOnFailure(() => cluster.set.machines)
 
-  it('keeps the cluster healthy after each server, and shows which ones are upgraded', async () => {
+  it('keeps the cluster healthy, and the store in its format, while the replicas are upgraded', async () => {
     const master = await cluster.findMaster()
-    const upgraded: string[] = []
-    for (const name of [...SERVERS.filter((server) => server !== master), master]) {
-      const output = await cluster.set
-        .getMachine(name)
-        .install([packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed))
-      if (name === master) expect(output).toMatch(/hands over to|Switching over from/)
-      upgraded.push(name)
-      await cluster.waitUntilHealthy()
-      // No server stops during the queries, and under load the checks of an old release take a whole core.
-      await cluster.load.quiet()
-      for (const peer of SERVERS) {
-        const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
-        const { version, protocol } = upgraded.includes(peer) ? CURRENT : previous
-        expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
-      }
-      if (previous.protocol >= PROTOCOL_VERSIONS.alerts) await expectSettingsToReplicate()
-      await cluster.load.resume()
-      await cluster.load.waitForWrites()
-    }
-    for (const name of SERVERS) await waitForRedisUser(cluster, name)
+    for (const name of SERVERS.filter((server) => server !== master)) await upgradeServer(name)
+    expect(await readFormats()).toEqual(['1', '1', '1'])
   }, 600_000)
 
+  it('refuses a setting and a restore while the releases are mixed, but takes a silence', async () => {
+    const name = upgraded[0]!
+    const [backup] = /\S+\.gz/.exec(await cluster.run(name, 'netq config ts backup'))!
+    for (const command of ['set probes on', `config ts restore ${backup} yes`]) {
+      const { out, err, status } = await cluster.set.getMachine(name).type('cumulus', `netq ${command}`)
+      expect([status, out + err], command).toEqual([1, expect.stringContaining('Upgrade all servers first')])
+    }
+    await cluster.run(name, 'netq silence spine01 for 1h')
+  })
+
+  it('hands over before the last server is upgraded, and then backs up and migrates the store', async () => {
+    const last = SERVERS.find((name) => !upgraded.includes(name))!
+    expect(await cluster.findMaster()).toBe(last)
+    expect(await upgradeServer(last)).toMatch(/hands over to|Switching over from/)
+    await expect.poll(readFormats).toEqual(['2', '2', '2'])
+    await expect.poll(listMigrationBackups).not.toEqual([])
+    const [{ server, path }] = await listMigrationBackups()
+    await cluster.run(server, `sudo gzip --test ${path}`)
+    for (const name of SERVERS) {
+      const { out, err } = await cluster.set.getMachine(name).system('sh', '-c', REDIS_USER_CHECK)
+      expect(out + err, name).toBe('netq-redis\nnetq-redis\n')
+    }
+  }, 600_000)
+
+  it('has kept the silence, and replicates a setting from each server', async () => {
+    expect(await cluster.run('ts01', 'netq show silences')).toContain('spine01')
+    for (const [index, writer] of SERVERS.entries()) {
+      const snapshot = `after-${index}`
+      await cluster.run(writer, `netq add snapshot ${snapshot}`)
+      for (const reader of SERVERS)
+        await cluster.waitForOutput(reader, 'netq show snapshot', new RegExp(snapshot))
+    }
+  })
+
   it('serves the old agents and the old CLI of a node', async () => {
-    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${previous.version}\n`)
-    const { version, protocol } = previous
+    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${PREVIOUS.version}\n`)
+    await cluster.load.waitForWrites()
     const hostnames = ['agent1', 'agent2', 'agent3', 'switch']
     await expect
       .poll(async () => (await query('switch', 'show agents')).agents)
       .toEqual(
         expect.arrayContaining(
-          hostnames.map((hostname) =>
-            expect.objectContaining({ hostname, status: 'Fresh', version, protocol }),
-          ),
+          hostnames.map((hostname) => expect.objectContaining({ hostname, status: 'Fresh', ...PREVIOUS })),
         ),
       )
   })
 
-  if (previous.readAccess === 'open')
-    it('stays open to readers and says so, and the dry run of harden names only the stranger', async () => {
-      expect(await cluster.run('ts02', 'netq config ts show server config')).toContain('Read access is open')
-      const { findings } = await query('ts02', 'config ts show security')
-      expect(findings).toContainEqual(expect.objectContaining({ code: 'open-read-access' }))
-      await query('switch', 'show agents')
-      expect(await sendAnonymousQuery()).toBe('200')
-      const listLockouts = async () => {
-        const plan = await cluster.run('ts02', 'netq config ts harden dry-run')
-        return plan.match(/^Locked out: \S+/gm)
-      }
-      await expect.poll(listLockouts).toEqual([`Locked out: ${STRANGER}`])
-    })
-  else it('keeps refusing anonymous readers', async () => expect(await sendAnonymousQuery()).toBe('401'))
+  it('keeps refusing anonymous readers', async () => expect(await sendAnonymousQuery()).toBe('401'))
 
-  it('recognizes the old node once read access is enrolled', async () => {
-    await cluster.run('ts01', 'netq set read-access enrolled')
-    await expect.poll(sendAnonymousQuery).toBe('401')
-    expect((await query('switch', 'show agents')).agents).not.toEqual([])
-  })
+  it('has lost and duplicated no change', () => cluster.expectNothingLost())
 
   it('has the same history for a time before the upgrade, on every server', async () => {
     for (const name of SERVERS)
@@ -162,14 +174,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     await expect
       .poll(async () => (await query('switch', 'switch show agents')).agents)
       .toMatchObject([{ hostname: 'switch', status: 'Fresh', ...CURRENT }])
-  })
-
-  it('applies a .yaml file on the node only if the old release did', async () => {
-    const wasIgnored = previous.version === '0.1.0'
-    const { loglevel } = await query('switch', 'config show agent loglevel')
-    expect(loglevel).toBe(wasIgnored ? 'info' : 'debug')
-    const { err } = await cluster.set.getMachine('ts01').type('cumulus', 'netq show agents')
-    expect(/^IGNORED.* switch\b/m.test(err), err).toBe(wasIgnored)
+    expect(await query('switch', 'config show agent loglevel')).toMatchObject({ loglevel: 'debug' })
   })
 
   it('has started the pollers, which test and take a device from within their sandbox', async () => {
@@ -181,29 +186,27 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     await cluster.run('ts02', 'netq del device sw1')
   })
 
-  it('loses and duplicates no change, and logs no error', async () => {
-    await cluster.expectNothingLost()
-    await cluster.expectNoErrorsLogged()
-  })
+  it('has logged no error', () => cluster.expectNoErrorsLogged())
 
-  it('hardens the store once every agent can log in, and the upgraded node logs in', async () => {
+  it('hardens the store with agents of the last release, and the upgraded node logs in', async () => {
     // The master's Redis restarts only as a replica, and a default hostname has no secret.
     await cluster.run(await cluster.findMaster(), 'netq config ts step-down')
     const name = join(cluster.set.getMachine('switch').root, 'etc/netq/config.d/name.yml')
     writeFileSync(name, 'netq-agent:\n  hostname: leaf01\n')
     await cluster.run('switch', 'netq config restart agent')
-    const hostsWithoutLogin =
-      previous.protocol < PROTOCOL_VERSIONS.logins ? ['agent1', 'agent2', 'agent3'] : []
-    await expect.poll(() => query('ts01', 'show store-access')).toMatchObject({ hostsWithoutLogin })
+    await expect.poll(() => query('ts01', 'show store-access')).toMatchObject({ hostsWithoutLogin: [] })
     const harden = 'netq config ts harden yes'
-    if (hostsWithoutLogin.length > 0)
-      await cluster.waitForOutput('ts01', harden, /agent2 and agent3 cannot log in.*STILL OPEN/s)
-    for (const host of hostsWithoutLogin)
-      await cluster.waitForOutput('ts01', `netq revoke agent ${host}`, /^Revoked/)
     await cluster.waitForOutput('ts01', harden, /(?<!Left out: )set store-access enrolled/)
     await cluster.waitForOutput('ts02', 'netq show store-access', /^Store access is enrolled.*\n$/)
     expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
     await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
     await cluster.waitForOutput('switch', 'netq leaf01 show agents', /^leaf01 +Fresh/m)
+  })
+
+  it('restores the backup of the migration, in the new format', async () => {
+    const [{ server, path }] = await listMigrationBackups()
+    await cluster.waitForOutput(server, 'netq config ts check', /^in order/)
+    await cluster.run(server, `netq config ts restore ${path} yes`)
+    await expect.poll(readFormats).toEqual(['2', '2', '2'])
   })
 }

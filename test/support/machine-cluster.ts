@@ -5,6 +5,9 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage } from '../../lab/machines/base-image.ts'
 import type { Machine } from '../../lab/machines/machine.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
+import { readServiceSecrets } from '../../src/base/config/secrets.ts'
+import { buildStoreKeys } from '../../src/store/client/keys.ts'
+import { connectAsReader } from '../../src/store/client/local-connection.ts'
 import { expectHealthy, expectTable } from './ha-guide.ts'
 import { Load } from './load.ts'
 import { installOn, readLoggedErrors } from './machines.ts'
@@ -108,6 +111,14 @@ export class MachineCluster {
     }
     const master = servers.find(({ role }) => role === 'master')?.server
     return HOSTS.find(({ address }) => address === master)!.name
+  }
+
+  async readStoreFormat(name: string): Promise<string | null> {
+    const { address, root } = this.set.getMachine(name)
+    const { paths } = new LabServer(name, address, root)
+    const { reader, prefix } = readServiceSecrets(paths)!
+    const redis = await connectAsReader({ paths, commandMs: 10_000 }, reader)
+    return redis.hget(buildStoreKeys(prefix).cluster, 'format').finally(() => redis.disconnect())
   }
 
   /** Stops the changes, and expects every server to hold each of them exactly once. */
