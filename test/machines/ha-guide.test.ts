@@ -160,7 +160,9 @@ function defineTests() {
     const steps = page.get(heading)!
     const down = steps.findIndex(({ command }) => command === 'sudo shutdown')
     for (const step of steps.slice(0, down + 1)) await runGuideStep(on(step.on), step)
-    // The guide's `shutdown` takes a minute.
+    // The guide's `shutdown` schedules the power-off for a minute later. Bring it forward.
+    expect((await on('ts03').system('cat', '/run/systemd/shutdown/scheduled')).out).toContain('MODE=poweroff')
+    await on('ts03').system('shutdown', 'now')
     await on('ts03').waitForPowerOff(90_000)
     for (const step of steps.slice(down + 1)) {
       await runGuideStep(on(step.on), step)
