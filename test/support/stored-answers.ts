@@ -1,0 +1,73 @@
+/** Turns what a release answered (test/fixtures/stored) into what the current build must answer. */
+
+import { expect } from 'vitest'
+
+/** Returns the words with which the current build runs a recorded command. */
+export function respell(command: string): string[] {
+  return command
+    .replace('config ts show notifier', 'show channels')
+    .replace(/^config ts (?!show (certificate|probes|retention|validation))/, '')
+    .split(' ')
+}
+
+/** Keys that are not compared, at any depth, by the start of the command. */
+const IGNORED_KEYS = {
+  // Wording, and the age of the data.
+  '': ['notes'],
+  // These depend on the time of the query, or on a running agent or notifier.
+  'show agents': ['status', 'reason', 'skew'],
+  'show alerts': ['current'],
+  'show outages': ['durationSeconds'],
+  'config ts show audit-syslog': ['behindSeconds', 'problem'],
+  'config ts show notifier': ['duties', 'behind'],
+  'config ts show retention': ['bytes', 'bytesPerDay'],
+  // A rule is suppressed for at most a year.
+  'show tca': ['suppressUntil'],
+  // A weekly silence shows its next window. `show channels` has the stored times.
+  'show silences': ['state', 'from', 'until'],
+  // Each release derives this excerpt from `conditions` in its own way.
+  'show events': ['folded'],
+  // The changelog lists this key as deleted, like `skew` and those of `moveKeys`.
+  'config ts show read-access': ['readAccessIgnoredBy'],
+}
+
+/** A server that restores a backup has not been recording outages, so it closes those that it imports. */
+const IGNORED_AFTER_RESTORE = { 'show outages': ['state', 'end', 'unknown', 'recordedUntil'] }
+
+/** Lists to which later releases add defaults. */
+const GROWING_LISTS = ['limits', 'retention', 'validations', 'tca']
+
+/** What a restore leaves as it is, by docs/operations/backup-restore.md. */
+const NOT_RESTORED = [
+  ...['api-token', 'enrollment', 'read-access', 'store-access', 'clear-text', 'site', 'sso'],
+  ...['audit-syslog', 'backup-recipient', 'certificate', 'checks'],
+  // The history takes a minute to notice new limits. `show limits` has the same values.
+  'retention',
+].map((name) => `config ts show ${name}`)
+
+/** Returns pairs of a command and a pattern for `toMatchObject`. */
+export function listExpectedAnswers({ tables, history, settings, alerts }, part: 'backup' | 'server') {
+  const isRestore = part === 'backup'
+  const ignored = [IGNORED_KEYS, isRestore ? IGNORED_AFTER_RESTORE : {}].flatMap(Object.entries)
+  return Object.entries({ ...tables, ...history, ...settings, ...(!isRestore && alerts) })
+    .filter(([command]) => !(isRestore && NOT_RESTORED.includes(command)))
+    .map(([command, answer]) => {
+      const keys = ignored.flatMap(([start, keys]) => (command.startsWith(start) ? keys : []))
+      const pattern = moveKeys(omitKeys(answer, keys), isRestore)
+      for (const list of GROWING_LISTS)
+        if (Array.isArray(pattern[list]))
+          pattern[list] = expect.arrayContaining(pattern[list].map((item) => expect.objectContaining(item)))
+      return [command, pattern]
+    })
+}
+
+const omitKeys = (answer, keys) =>
+  JSON.parse(JSON.stringify(answer, (key, value) => (keys.includes(key) ? undefined : value)))
+
+/** Moves the values of deleted keys to where the changelog says that they are now. */
+function moveKeys({ addedValidations, auditLimit, ...answer }, isRestore) {
+  if (addedValidations) answer.validations.push(...addedValidations)
+  // A restore keeps the server's own audit-days.
+  if (auditLimit && !isRestore) answer.limits.push(auditLimit)
+  return answer
+}
