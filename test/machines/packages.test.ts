@@ -304,6 +304,18 @@ function defineTests() {
     await serves()
   })
 
+  it('take over the files of a stopped server whose Redis ran as netqd', async () => {
+    const files = '/etc/cts/run/redis /var/lib/cts/redis /var/log/cts/cts-redis.log'
+    const script = `systemctl stop netq-appliance netq-redis && chown --recursive netqd ${files} &&
+      chmod --recursive go= ${files} && systemctl start netq-appliance`
+    expect(await machine.system('sh', '-c', script)).toMatchObject({ status: 0 })
+    await serves()
+    await expect
+      .poll(async () => (await machine.system('sh', '-c', REDIS_USER_CHECK)).out)
+      .toBe('netq-redis\n')
+    await expectHealthy([machine])
+  })
+
   it('lose no log line during rotation', async () => {
     // 200 lines per second, so that the rotations fall in between.
     const lines = 2000

@@ -10,8 +10,6 @@ import { buildOtherVersion } from '../support/second-build.ts'
 import { until } from '../support/until.ts'
 
 const NEW = '99.0.0'
-/** Directory of the packages to upgrade from; default this version. */
-const FROM = process.env.NETQ_UPGRADE_FROM
 /** Maximum write gap of a planned stop of the master. A failover takes about 2 s. */
 const GAP_MS = 1500
 
@@ -30,7 +28,7 @@ function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
     files = buildOtherVersion(join(folder, 'second'), NEW)
-    cluster = new MachineCluster(folder, FROM === undefined ? {} : { packages: FROM })
+    cluster = new MachineCluster(folder)
     await cluster.start()
   }, 600_000)
 
@@ -88,14 +86,14 @@ function defineTests() {
         const now = await processesOf(name)
         const same = [...now].filter(([unit, pid]) => pid === '0' || pid === before.get(unit))
         // Sentinel's configuration is unchanged, so it is not restarted.
-        expect(same.map(([unit]) => unit)).toEqual(FROM === undefined ? ['netq-sentinel'] : [])
+        expect(same.map(([unit]) => unit)).toEqual(['netq-sentinel'])
         return true
       })
       await cluster.waitUntilHealthy()
     }
     await cluster.waitForOutput('switch', 'netq show agents', /^switch +Fresh /m)
     await on('switch').install(packagesOf('switch'))
-    // As in docs/upgrade-from-0-1.md: the node must still trust the servers.
+    // The node must still trust a server whose certificate is issued again.
     for (const machine of SERVERS.map(on)) {
       const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth netqd netq-gui'
       expect(await machine.system('sh', '-c', line)).toMatchObject({ status: 0 })
@@ -112,12 +110,6 @@ function defineTests() {
       expect(out.split('\n').filter((line) => line !== '' && !line.startsWith(`${toUser(line)} `))).toEqual(
         [],
       )
-      const left = await machine.system(
-        'sh',
-        '-c',
-        'find /etc/cts /var/lib/cts /var/log /run/netq -user netq 2>/dev/null',
-      )
-      expect(left.out).toBe('')
       expect((await machine.system('id', '-Gn', 'cumulus')).out).toContain('netq')
     }
     for (const name of SERVERS) {
@@ -209,8 +201,7 @@ async function expectHandedOver(from: number): Promise<void> {
   await until('the history has it', async () => {
     const { out } = await machine.type('cumulus', 'netq config ts show history json')
     const [last] = (JSON.parse(out) as { changes: { why: string; time: number }[] }).changes
-    // Release f0105f5 reports milliseconds.
-    expect(last!.time > 1e11 ? last!.time : last!.time * 1000).toBeGreaterThan(from)
+    expect(last!.time * 1000).toBeGreaterThan(from)
     expect(last!.why).toBe('switchover')
     return true
   })
