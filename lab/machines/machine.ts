@@ -105,8 +105,8 @@ export class Machine implements CommandTarget {
   async boot(): Promise<void> {
     const { base, folder, network, netAdmin } = this.options
     const [root, upper, work] = ['root', 'upper', 'work'].map((name) => join(folder, name))
-    // `volatile` skips fsync, which proves nothing here: the host's page cache survives `cutPower`. The kernel
-    // marks such a disk, and does not mount it again while the mark exists.
+    // `volatile` skips fsync, which proves nothing here: the host's page cache survives `cutPower`. The
+    // kernel marks such a disk, and does not mount it again while the mark exists.
     const disk = `lowerdir=${base},upperdir=${upper},workdir=${work},volatile`
     rmSync(join(work!, 'work/incompat/volatile'), { recursive: true, force: true })
     const argv = [

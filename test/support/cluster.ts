@@ -13,7 +13,7 @@ import { until } from './until.ts'
 
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
 
-/** Ends a cluster and deletes its data. No service needs to save it, and no master to wait for its replicas. */
+/** Ends a cluster and deletes its data. No service saves it, and no master waits for its replicas. */
 export function discardCluster(cluster: LabCluster): Promise<void> {
   return runCleanups(
     () => Promise.all(cluster.servers.map(({ services }) => services.stop('cts-auth'))),

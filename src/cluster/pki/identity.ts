@@ -70,7 +70,7 @@ function parseIdentity(text: string): ServerTlsIdentity | undefined {
   }
 }
 
-export const formatIdentityPem = ({ key, certificate }: ServerTlsIdentity) => key + certificate
+const formatIdentityPem = ({ key, certificate }: ServerTlsIdentity) => key + certificate
 
 function createIdentity(paths: InstallPaths): ServerTlsIdentity {
   const extensions = [`subjectAltName=DNS:${HTTPS_SERVER_NAME}`, 'keyUsage=digitalSignature,keyCertSign']

@@ -3,7 +3,7 @@ import type { NotifierSettings } from '../config/parse.ts'
 import { hasSilenceEnded } from '../definitions/silence.ts'
 
 /** Lists the selectors in the `hostname` rules of the filters and of the silences that have not ended. */
-export function listRuleSelectors({ filters, silences }: NotifierSettings, now: number): string[] {
+function listRuleSelectors({ filters, silences }: NotifierSettings, now: number): string[] {
   const rules = [...filters, ...silences.filter((silence) => !hasSilenceEnded(silence, now))].map(
     ({ rule }) => rule,
   )

@@ -153,8 +153,8 @@ describe('an interrupted restore', () => {
     ['m', 'redis', 'm', /restore: /],
   ] as const
 
-  // test/unit/cluster/control/interruptions.test.ts interrupts every step. All six take four and a half minutes
-  // on a busy machine.
+  // test/unit/cluster/control/interruptions.test.ts interrupts every step. All six take four and a half
+  // minutes on a busy machine.
   test('ends in the new state, or in the old one with a message, and the agents continue', {
     timeout: 600_000,
   }, async () => {

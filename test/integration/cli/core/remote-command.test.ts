@@ -300,7 +300,7 @@ describe('on a server', () => {
     const results = await Promise.all([
       checkout.run(['show', 'agents']),
       checkout.run(['show', 'agents'], { NETQ_ROOT: idle.root }),
-      checkout.run(['__complete', 'lea'], { NETQ_ROOT: idle.root }),
+      checkout.run(['__complete', 'leaf'], { NETQ_ROOT: idle.root }),
     ])
     const outputs = ['all routes\n', 'resumed\n', 'leaf01\n']
     expect(results).toEqual(outputs.map((out) => ({ status: 0, out, err: '' })))
@@ -531,9 +531,7 @@ describe('in a demo with several servers', () => {
     let out = ''
     child.stdout.on('data', (chunk) => (out += chunk))
     await new Promise((resolve) => child.on('close', resolve))
-    expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="drill" [6]="enrollment-token" [7]="imported-labels" [8]="intent" [9]="label" [10]="notifier" [11]="server" [12]="site" [13]="snapshot" [14]="sso" [15]="suppression" [16]="validation")\n',
-    )
+    expect(out).toBe('declare -a COMPREPLY=([0]="certificate" [1]="drill" [2]="server")\n')
   })
 })
 

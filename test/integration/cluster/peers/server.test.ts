@@ -37,13 +37,15 @@ beforeAll(() => {
   clientIdentity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'theirs')))
 })
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
+const KEYS = { key: 'ab'.repeat(32), keyring: { active: { key: 'cd'.repeat(32), serial: 1 } } }
+
 beforeEach(async () => {
   rmSync(resolvePaths(directory).clusterState, { force: true })
   state = new ClusterState(resolvePaths(directory))
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
   handlers = {
     report: vi.fn(async () => configuredServer(a, order)),
-    clusterKey: vi.fn(() => ({ key: 'ab'.repeat(32) })),
+    clusterKey: vi.fn(() => KEYS),
     vote: vi.fn(() => true),
     failover: vi.fn(async () => {}),
     cancel: vi.fn(() => {}),
@@ -121,7 +123,7 @@ test("passes each member request to its handler, with the caller's address", asy
   )
   try {
     expect(await client.report(a)).toMatchObject({ report: { ip: a } })
-    expect(await client.clusterKey(a)).toEqual({ key: 'ab'.repeat(32) })
+    expect(await client.clusterKey(a)).toEqual(KEYS)
     expect(await client.vote(a, 4)).toBe(true)
     await client.cancel(a, 'id1')
     await client.failover(a, 6)
@@ -142,7 +144,7 @@ test("passes each member request to its handler, with the caller's address", asy
   } finally {
     client.close()
   }
-  expect(handlers.clusterKey).toHaveBeenCalledWith(b, PROTOCOL_VERSION)
+  expect(handlers.clusterKey).toHaveBeenCalledWith(b)
   expect(handlers.vote).toHaveBeenCalledWith(b, 4)
   expect(handlers.cancel).toHaveBeenCalledWith('id1', b)
   expect(handlers.failover).toHaveBeenCalledWith(b, 6)
@@ -185,14 +187,23 @@ test('gives a proposed server the key, the data and the settings only once it is
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 1, formed: true })
   handlers.candidates.mockReturnValue([b])
   expect(await send('/v1/report')).toMatchObject({ status: 200 })
-  for (const path of ['join', 'past', 'stats', 'notifier', 'token', 'stage', 'failover', 'trust'])
+  for (const path of [
+    'join',
+    'past',
+    'stats',
+    'notifier',
+    'settings/named',
+    'restore/stage',
+    'failover',
+    'trust',
+  ])
     expect(await send(`/v1/${path}`, {})).toMatchObject({
       status: 404,
       text: `${b} is not a peer of this server`,
     })
   expect(handlers.clusterKey).not.toHaveBeenCalled()
   state.setDesired({ order, clusterId: 'x', generation: 2, formed: true })
-  expect(await send('/v1/join', {})).toMatchObject({ status: 200 })
+  expect(await send('/v1/join', { protocol: PROTOCOL_VERSION })).toMatchObject({ status: 200 })
 })
 
 test("returns a handler's error message, and never passes invalid requests to a handler", async () => {

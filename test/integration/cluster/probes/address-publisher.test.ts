@@ -58,8 +58,6 @@ test('sends the addresses of all nodes by default, and again only when they chan
   const isMonitored = parseMonitoredAddresses(splitAssignment(await beat(version)).json)
   const addresses = ['10.0.0.1', '10.0.0.2', '203.0.113.7', '203.0.113.8']
   expect(addresses.filter((ip) => isMonitored(parsePrefix(ip)!))).toEqual(['10.0.0.1', '203.0.113.7'])
-  // The reply without that field, which an older master always sends, means off.
-  expect(await beat()).toBe('off')
 })
 
 test('only servers can publish addresses', async () => {

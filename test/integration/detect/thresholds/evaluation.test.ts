@@ -161,11 +161,11 @@ describe('a rule', () => {
     expect(await poll()).toBe('')
   })
 
-  test('clears when a live agent has stopped sending the kind of sample, but not at once', async () => {
+  test('becomes unknown when a live agent has stopped sending the kind of sample, but not at once', async () => {
     await addTca(`${CPU} tca_name cpu threshold 90`)
     await cpu(95)
     expect(await send(15, [1, 2, 3], () => agent.send('resources', now))).toBe('cpu firing')
-    expect(await send(15, [4, 5, 6], () => agent.send('resources', now))).toBe('')
+    expect(await send(15, [4, 5, 6], () => agent.send('resources', now))).toBe('cpu unknown')
   })
 
   test('does not clear when the store has dropped the sample of an agent that sends it', async () => {

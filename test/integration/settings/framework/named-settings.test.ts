@@ -153,7 +153,7 @@ test.each([
   ['validations', { name: 'a', check: 'bgp', every: 1000 }, 'often-validation'],
   ['validations', { name: 'a', check: 'bgp', every: 60_000, args: { color: 'red' } }, 'bad-validation'],
   ['validations', { name: 'a', check: 'bgp', every: 60_000, args: null }, 'bad-validation'],
-])('adding to %s with %j fails with %s, and nothing is forwarded', async (key, body, code) => {
+])('adding to %s with %j fails with %s, and nothing is forwarded', async (name, body, code) => {
   const before = forwarded.length
   expect((await post(`/v1/${name}/add`, body)).json().code).toBe(code)
   expect(forwarded).toHaveLength(before)

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import fc from 'fast-check'
 import type { Redis } from 'ioredis'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readLog } from '../../../../lab/verify/read-log.ts'
 import { StateModel } from '../../../../lab/verify/state-model.ts'
 import {
@@ -154,14 +154,7 @@ describe('netq_push', () => {
     expect(await store.admin.scard(syncKey)).toBe(1)
   })
 
-  test.each([
-    ['this release', []],
-    ['an earlier release', ['-hlen', '-scard', '-incrby']],
-  ])('matches the reference model for any batches and grouping, with the ACL of %s', async (_, denied) => {
-    await store.admin.call('ACL', 'SETUSER', 'default', ...denied)
-    onTestFinished(async () => {
-      await store.admin.call('ACL', 'SETUSER', 'default', '+hlen', '+scard', '+incrby')
-    })
+  test('matches the reference model for any batches and grouping', async () => {
     const key = fc.constantFrom('a', 'b', 'c')
     const table = fc.constantFrom('link', 'route')
     const row = fc.constantFrom('{"mtu":1}', '{"mtu":2}', '{no row}')

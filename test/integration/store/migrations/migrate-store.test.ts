@@ -164,7 +164,7 @@ test('a crash while it is written leaves either format whole', async () => {
   // Within the library, before some of the writes, before the last one, and within EXEC.
   const cuts = [
     start + 100,
-    written.indexOf('c:snapshots'),
+    written.lastIndexOf('c:snapshots'),
     written.lastIndexOf('*4\r\n'),
     written.length - 1,
   ]

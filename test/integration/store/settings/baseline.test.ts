@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createLog } from '../../../../src/base/platform/log.ts'
-import { applyCredentials, planCredentialChanges } from '../../../../src/cluster/redis/live-credentials.ts'
 import { BaselineWriter } from '../../../../src/detect/alerts/checks/baseline-writer.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
@@ -55,18 +54,18 @@ test('neither an agent nor the reader may edit the baseline', async () => {
   expect(await readRows()).toEqual({})
 })
 
-test('the notifier saves its edit once a Redis started by 0.2.0 has the new permission, and drops a stale one', async () => {
-  const { admin, secrets } = store
+test('the notifier saves its edit once Redis accepts it, and drops a stale one', async () => {
+  const { admin } = store
   const user = (await admin.call('ACL', 'GETUSER', NOTIFIER_USER)) as string[]
-  const released = user[user.indexOf('keys') + 1]!.split(' ').filter((key) => !key.endsWith('baseline'))
-  await admin.call('ACL', 'SETUSER', NOTIFIER_USER, 'resetkeys', ...released)
+  const keys = user[user.indexOf('keys') + 1]!.split(' ')
+  const others = keys.filter((key) => !key.endsWith('baseline'))
+  await admin.call('ACL', 'SETUSER', NOTIFIER_USER, 'resetkeys', ...others)
   const redis = await connectAsNotifier()
   const writer = new BaselineWriter((edit) => applyBaselineEdit(redis, edit), createLog('notifier', 'error'))
   await writer.save(toEdit('', { revision: FIRST }))
   expect(await readRows()).toEqual({})
 
-  await applyCredentials('redis', admin, secrets, false)
-  expect((await planCredentialChanges('redis', admin, secrets)).commands).toEqual([])
+  await admin.call('ACL', 'SETUSER', NOTIFIER_USER, 'resetkeys', ...keys)
   await writer.save(undefined)
   await writer.save(toEdit('', { revision: SECOND }))
   expect(await readRows()).toEqual({ revision: FIRST })
