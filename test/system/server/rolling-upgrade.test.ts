@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { buildCommit } from '../../../lab/cluster/commit-build.ts'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
 import { readServiceSecrets } from '../../../src/base/config/secrets.ts'
+import { listDirectory } from '../../../src/base/platform/files.ts'
 import { BUNDLE_DIR } from '../../../src/base/platform/install-location.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { connectAsReader } from '../../../src/store/client/local-connection.ts'
@@ -36,14 +37,15 @@ let settings: string[]
 let pulledCables = 0
 
 /** Runs the CLI of the release that the server has. */
-function netq(name: string, line: string) {
-  if (upgraded.has(name)) return cluster.netq(name, ...line.split(' '))
+function netq(name: string, line: string, ...lastWords: string[]) {
+  const words = [...line.split(' '), ...lastWords]
+  if (upgraded.has(name)) return cluster.netq(name, ...words)
   const environment = { ...process.env, NETQ_ROOT: cluster.getServer(name).paths.root }
-  return spawnCommand([process.execPath, release.program, ...line.split(' ')], environment).done
+  return spawnCommand([process.execPath, release.program, ...words], environment).done
 }
 
-async function run(name: string, line: string): Promise<string> {
-  const { out, err, status } = await netq(name, line)
+async function run(name: string, line: string, ...lastWords: string[]): Promise<string> {
+  const { out, err, status } = await netq(name, line, ...lastWords)
   if (status !== 0) throw new Error(`netq ${line} on ${name}: ${out}${err}`)
   return out
 }
@@ -62,7 +64,7 @@ async function waitUntilInOrder(): Promise<void> {
 /** Without the ages, which change. */
 const readSettings = (name: string) =>
   Promise.all(
-    SETTINGS.map(async (line) => (await run(name, line)).replace(/[\d.]+[a-z]+( ago)?\b| +|-+/g, '')),
+    SETTINGS.map(async (line) => (await run(name, line)).replace(/\b([\d.]+[a-z]+:?)+( ago)?\b| +|-+/g, '')),
   )
 
 async function readFormat(name: string): Promise<string | null> {
@@ -128,15 +130,13 @@ beforeAll(async () => {
   enrollmentToken = (await run('ts01', 'add enrollment-token rack7')).trim()
   for (const line of [
     'set alert-severity fixed',
-    `add channel webhook hook url ${receiver.url} secret ${SECRET}`,
-    ...[
-      'add snapshot before',
-      `add blueprint ${blueprint}`,
-      'set enrollment token',
-      'set limit audit-days 365',
-    ],
+    'add snapshot before',
+    `add blueprint ${blueprint}`,
+    'set enrollment token',
+    'set limit audit-days 365',
   ])
     await run('ts01', line)
+  await run('ts01', `add channel webhook hook url ${receiver.url} secret`, SECRET)
   settings = await readSettings('ts01')
   await waitForOutput('ts01', 'show alerts json', /"current": ?true/)
 }, 900_000)
@@ -164,9 +164,10 @@ test('an upgraded master keeps the format, and pages if no other server can', as
 })
 
 test('settings wait for the upgrade, but alerts can be acknowledged and silenced', async () => {
-  for (const name of ['ts01', 'ts02'])
+  // The last release reports any refusal by the master as a failure.
+  for (const [name, status] of Object.entries({ ts01: 3, ts02: 1 }))
     expect(await netq(name, 'add snapshot during')).toMatchObject({
-      status: 1,
+      status,
       err: expect.stringMatching(/an earlier release\. Nothing was changed\. Upgrade all servers first/),
     })
   const { alerts } = JSON.parse(await run('ts02', 'show alerts json'))
@@ -195,18 +196,13 @@ test('the last upgrade starts the migration, which survives the loss of the mast
   await expect.poll(() => readFileSync(log, 'utf8'), { interval: 10 }).toContain('migrate: backing up')
   await expectToSurviveLossOf('ts02')
   for (const name of NAMES) await expect.poll(() => readFormat(name)).toBe('2')
-  const backups = cluster.servers.flatMap(({ paths }) => {
-    const [, path] =
-      /migrated the store to format 2; .* is (\S+)/.exec(readFileSync(paths.logs['cts-auth'], 'utf8')) ?? []
-    return path ? readdirSync(dirname(path)) : []
-  })
+  const backups = cluster.servers.flatMap(({ paths }) => listDirectory(paths.archive))
   expect(backups).toContainEqual(expect.stringMatching(/^appendonly\.aof_master_.*\.gz$/))
 })
 
 test('the migrated cluster has its settings, enrolls a host by token, and survives the loss of its master', async () => {
   for (const name of NAMES) expect(await readSettings(name)).toEqual(settings)
   await run('ts01', 'add snapshot after')
-  // The master's Redis has run since before the upgrade, with the rights that it was started with.
   await makeMaster('ts01')
   const { node } = cluster
   await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses, 'token', enrollmentToken)
