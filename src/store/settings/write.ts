@@ -10,7 +10,7 @@ import type { SettingEditOutcome } from '../../settings/framework/named-setting.
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../settings/framework/registry.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../../settings/framework/setting-writes.ts'
-import { toLimitHashField } from '../../settings/limits/schema.ts'
+import { LIMIT_DEFINITIONS, toLimitHashField } from '../../settings/limits/schema.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'
 
@@ -112,7 +112,11 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
   },
   limit: {
     showCommand: () => 'netq show limits',
-    write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
+    write(call, edit) {
+      // Unless it is stored, audit-days follows history-days, which may be shorter than its default.
+      const reset = edit.name === 'audit-days' ? LIMIT_DEFINITIONS[edit.name].amount : ''
+      return call('netq_limit', toLimitHashField(edit), edit.amount ?? reset).then(() => ({}))
+    },
   },
   tokenUse: {
     showCommand: () => 'netq show api-token',

@@ -217,6 +217,13 @@ it('keeps entries for the longer of history-days and audit-days', async () => {
   expect(await listAfter('past-days', 70)).toEqual([])
 })
 
+it('the default of audit-days is 30, also with a shorter history', async () => {
+  await setLimit('past-days', 7)
+  await setLimit('audit-days', 365)
+  await setLimit('audit-days', undefined)
+  expect((await readLimitsWithAuditDays(handle))['audit-days']).toBe('30')
+})
+
 it.each([
   ['a shorter history', { limits: ['past-days', 1] }, '90'],
   ['a lower minimum', { limits: ['audit-days', 1] }, '90'],
