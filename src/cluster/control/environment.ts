@@ -69,6 +69,7 @@ export interface RedisFiles {
   hardLinkDataToArchive(): string
   /** Writes a verified backup of the running Redis to the archive. */
   writeSafetyCopy(prefix: string): Promise<string>
+  removeSafetyCopy(path: string): void
   /** Converts the data of the running master to the newest format. */
   migrateStore(prefix: string): Promise<void>
 }

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
-import { readRedisAccount } from '../../base/platform/accounts.ts'
+import { readRedisAccount, removeAsServiceUser } from '../../base/platform/accounts.ts'
 import { ENCRYPTED_SUFFIX } from '../../base/platform/age.ts'
 import { SYSTEM_CLOCK } from '../../base/platform/clock.ts'
 import type { ServiceSupervisor } from '../../base/platform/daemon/supervisor.ts'
@@ -134,6 +134,7 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     giveUpData: (source) => dataGuard.giveUp(source),
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
+    removeSafetyCopy: (path) => removeAsServiceUser(paths, dirname(path)),
     migrateStore: (prefix) => local.useOwnConnection((admin) => migrateStore(admin, prefix)),
   }
 }

@@ -10,6 +10,7 @@ export class MigrationExecutor {
   private readonly deps: ActionContext
   /** By the monotonic clock. */
   private pausedUntil = Number.NEGATIVE_INFINITY
+  private failedAttemptBackup: string | undefined
   /** Why the last attempt failed, if it did. */
   problem: string | undefined
 
@@ -28,8 +29,13 @@ export class MigrationExecutor {
     const { prefix } = secrets()
     this.pausedUntil = Number.POSITIVE_INFINITY
     try {
+      // The archive keeps only a few copies, so those of repeated attempts would displace all others. That of
+      // the last attempt stays until now, because a lost reply also counts as a failure.
+      if (this.failedAttemptBackup) files.removeSafetyCopy(this.failedAttemptBackup)
       const backup = await files.writeSafetyCopy(prefix)
+      this.failedAttemptBackup = backup
       await files.migrateStore(prefix)
+      this.failedAttemptBackup = undefined
       log.info(`migrated the store to format ${STORE_FORMAT_VERSION}; its backup from before is ${backup}`)
       this.problem = undefined
     } catch (error) {
