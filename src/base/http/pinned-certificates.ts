@@ -25,8 +25,8 @@ export class PinnedServerCertificates {
 
   /**
    * Throws unless the certificate matches the server's pin. Pins the certificate on first contact.
-   * @param leafFingerprint fingerprint of the certificate that `fingerprint` signed; protocol 1 pinned
-   *   that one
+   * @param leafFingerprint fingerprint of the certificate that `fingerprint` signed, which a file of
+   *   pins from release 0.1.0 holds
    */
   verifyOrPin(address: string, fingerprint: string | undefined, leafFingerprint = fingerprint): void {
     if (!fingerprint) throw new Error('the server presented no certificate')

@@ -1,4 +1,5 @@
 import { settingErrors } from '../../settings/generated/messages.ts'
+import { toCheckKeyword } from '../text/format/check-keyword.ts'
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../text/parse/time.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, withHttpStatus } from './catalog.ts'
@@ -137,7 +138,8 @@ const badRequest = {
   ),
   'no-check-to-exclude': defineMessage(
     { check: safeTextSchema, known: textListSchema },
-    (f) => `Unknown check ${f.check}. Nothing was checked. Available checks: ${f.known.join(', ')}`,
+    (f) =>
+      `Unknown check ${f.check}. Nothing was checked. Available checks: ${f.known.map(toCheckKeyword).join(', ')}`,
   ),
   'numbered-alone': fixedMessage('The numbered option cannot be combined with explain or against'),
   'takes-long': defineMessage(
@@ -287,7 +289,8 @@ const notFound = {
   ),
   'no-check': defineMessage(
     { check: safeTextSchema, known: textListSchema },
-    (f) => `Unknown check ${f.check}. Nothing was changed. Available checks: ${f.known.join(', ')}`,
+    (f) =>
+      `Unknown check ${f.check}. Nothing was changed. Available checks: ${f.known.map(toCheckKeyword).join(', ')}`,
   ),
   'no-selected-node': defineMessage(
     { selector: safeTextSchema },

@@ -272,7 +272,7 @@ export const queryWarnings = defineCatalog({
   accepted: defineMessage(
     { check: safeTextSchema, failures: numberFactSchema },
     (f) =>
-      `ACCEPTED: check ${toPrintable(f.check)} ignores ${pluralize(f.failures, 'failure')} that an operator accepted.`,
+      `ACCEPTED: check ${toPrintable(toCheckKeyword(f.check))} ignores ${pluralize(f.failures, 'failure')} that an operator accepted.`,
   ),
   suppressed: defineMessage(
     { name: safeTextSchema, failures: numberFactSchema },

@@ -1,5 +1,6 @@
 import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { safeTextSchema } from '../../base/messages/schemas.ts'
+import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import {
   defineDuplicateName,
   defineInvalidSetting,
@@ -26,7 +27,7 @@ export const suppressionResults = {
   'suppression-added': defineMessage(
     { name: safeTextSchema, check: safeTextSchema, end: safeTextSchema },
     (f) =>
-      `Added suppression ${f.name}: check ${f.check} ignores these failures until ${f.end}. Affected results include a warning.`,
+      `Added suppression ${f.name}: check ${toCheckKeyword(f.check)} ignores these failures until ${f.end}. Affected results include a warning.`,
   ),
   'suppression-deleted': defineMessage(
     nameFacts,

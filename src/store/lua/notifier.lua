@@ -41,7 +41,7 @@ end
 
 -- netq_notified integration cursor [record]...
 -- Advances an integration's cursor and appends its delivery records. Without records, the call only proves
--- that the master is still writable. Notifiers before protocol 19 call it directly.
+-- that the master is still writable.
 local function record_delivery(_, args)
   call('HSET', CONTROL .. 'cursors', args[1], args[2])
   for i = 3, #args do

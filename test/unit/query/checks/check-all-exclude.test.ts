@@ -32,5 +32,5 @@ it('does not pass if nothing is left to check', async () => {
 })
 
 it('refuses an unknown check', async () => {
-  await expect(run('check all exclude reachabilty')).rejects.toThrow('Unknown check reachabilty')
+  await expect(run('check all exclude reachabilty')).rejects.toThrow(/^Unknown check reachabilty.* custom\b/)
 })
