@@ -12,8 +12,8 @@ import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
 import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
+import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
