@@ -156,12 +156,12 @@ export const notifierCommands: AdminCommandSpecs = {
         token,
       })),
     },
-  [`add notifier syslog <ip> [port <1-65535>] [protocol (udp|tcp)]`]: {
+  'add notifier syslog <ip> [port <1-65535>] [protocol (udp|tcp)]': {
     summary: 'Forward all notifier output to a remote syslog server (default: UDP, port 514)',
     examples: [`netq add notifier syslog 10.0.0.9 port 601 protocol tcp`],
     ...edit((args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) })),
   },
-  [`add filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <channel>]`]: {
+  'add filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <channel>]': {
     summary: 'Route events to channels by regular expression. The first matching filter applies',
     values: {
       ...RULE_HELP,
@@ -179,7 +179,7 @@ export const notifierCommands: AdminCommandSpecs = {
       ...(channel && { output: String(channel) }),
     })),
   },
-  [`add notifier silence <key> <value> (for <span>|until <end>)`]: {
+  'add notifier silence <key> <value> (for <span>|until <end>)': {
     summary: 'Silence matching events for up to one year, for example during maintenance',
     values: { ...RULE_HELP, end: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },
     examples: [`netq add notifier silence hostname leaf01 for 2h`],
@@ -197,7 +197,7 @@ export const notifierCommands: AdminCommandSpecs = {
     summary: 'Reset the log level of the notifier to info',
     ...edit(() => ({ do: 'del-loglevel' })),
   },
-  [`add notifier console-url <url>`]: {
+  'add notifier console-url <url>': {
     summary: 'Set the console address that notifications link to (default: that of the master)',
     values: { url: 'https:// URL without a path' },
     examples: [`netq add notifier console-url https://netq.example.net:9443`],
