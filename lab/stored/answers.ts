@@ -16,24 +16,17 @@ const TABLE_QUERIES = [
   'show sensors all',
 ]
 
-const showSettings = (...names: string[]): string[] => names.map((name) => `config ts show ${name}`)
-
-/** By the first release that has them. */
-const SETTING_QUERIES = {
-  '0.2.0': [
-    ...showSettings('limits', 'retention', 'notifier', 'snapshot', 'blueprint', 'checks', 'suppression'),
-    ...showSettings('validation', 'api-token', 'enrollment', 'read-access', 'clear-text', 'probes'),
-    ...showSettings('audit-syslog', 'backup-recipient', 'certificate'),
-    'show tca',
-    'show trace summary',
-  ],
-  '0.3.0': [
-    ...showSettings('alert-severity', 'store-access', 'intent', 'site', 'sso'),
-    ...['show labels', 'show silences', 'show credentials', 'show devices', 'change list'],
-  ],
-  '0.4.0': [...showSettings('flap-hold', 'flow-learning'), 'export'],
-  '0.5.0': showSettings('passive-loss'),
-}
+const SETTING_QUERIES = [
+  ...[
+    ...['limits', 'channels', 'snapshot', 'blueprint', 'checks', 'suppression', 'api-token', 'enrollment'],
+    ...['read-access', 'clear-text', 'store-access', 'audit-syslog', 'backup-recipient', 'site', 'sso'],
+    ...['alert-severity', 'flap-hold', 'flow-learning', 'passive-loss', 'intent', 'tca', 'trace summary'],
+    ...['labels', 'silences', 'credentials', 'devices'],
+  ].map((name) => `show ${name}`),
+  ...['retention', 'validation', 'probes', 'certificate'].map((name) => `config ts show ${name}`),
+  'change list',
+  'export',
+]
 
 async function readAll(server: ReleaseServer, commands: readonly string[]): Promise<Answers> {
   const answers: Answers = {}
@@ -44,15 +37,8 @@ async function readAll(server: ReleaseServer, commands: readonly string[]): Prom
 /** Queries everything that a later release must show in the same way. */
 export async function readAnswers(server: ReleaseServer, { times, alertIds }: Timeline) {
   const range = `between ${times.healthy} and ${times.faulty}`
-  const settingQueries = Object.entries(SETTING_QUERIES).flatMap(([since, commands]) =>
-    server.isAtLeast(since) ? commands : [],
-  )
   return {
-    tables: await readAll(server, [
-      ...TABLE_QUERIES,
-      'show agents',
-      ...(server.isAtLeast('0.3.0') ? ['show baseline'] : []),
-    ]),
+    tables: await readAll(server, [...TABLE_QUERIES, 'show agents', 'show baseline']),
     history: await readAll(server, [
       ...TABLE_QUERIES.map((query) => `${query} around ${times.healthy}`),
       ...[times.cut, times.faulty].flatMap((time) =>
@@ -64,9 +50,9 @@ export async function readAnswers(server: ReleaseServer, { times, alertIds }: Ti
       `show changes ${range}`,
       `show events ${range}`,
       `show audit between 2020-01-01 and ${times.faulty}`,
-      ...(server.isAtLeast('0.3.0') ? [`show outages ${range}`] : []),
+      `show outages ${range}`,
     ]),
-    settings: await readAll(server, settingQueries),
+    settings: await readAll(server, SETTING_QUERIES),
     alerts: await readAll(server, [
       'show alerts all',
       ...Object.values(alertIds).map((id) => `show alerts ${id}`),

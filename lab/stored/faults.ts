@@ -4,7 +4,7 @@ import type { RunningAgents } from './agents.ts'
 import type { FakeStar } from './network.ts'
 import type { ReleaseServer } from './release.ts'
 
-/** The ID of each kind of alert. `accepted` needs release 0.3.0, and `unverified` 0.4.0. */
+/** The ID of each kind of alert. */
 type AlertIds = Partial<
   Record<'resolved' | 'open' | 'acknowledged' | 'accepted' | 'silenced' | 'unverified', string>
 >
@@ -40,14 +40,12 @@ export async function causeFaults(
     return id!
   }
   const lowerMtu = async (host: string): Promise<string> => {
-    // Before 0.3.0, all faults at the spine are related.
-    if (!server.isAtLeast('0.3.0')) await delay(GROUPING_MS)
     network.update(host, 'link', { interface: 'swp51' }, { mtu: 9000 })
     return waitForAlert('firing', host)
   }
   const alertIds: AlertIds = {}
   const healthy = await markTime()
-  await server.run('config ts add snapshot healthy')
+  await server.run('add snapshot healthy')
 
   network.setUplink(5, 'down')
   await waitForAlert('firing', 'leaf05')
@@ -60,15 +58,11 @@ export async function causeFaults(
   alertIds.acknowledged = await lowerMtu('leaf02')
   await server.run(`ack alert ${alertIds.acknowledged} comment ticket 4711`)
   alertIds.silenced = await lowerMtu('leaf04')
-  if (server.isAtLeast('0.3.0')) {
-    alertIds.accepted = await lowerMtu('leaf03')
-    await server.run(`accept alert ${alertIds.accepted} comment intended`)
-  }
-  if (server.isAtLeast('0.4.0')) {
-    await delay(GROUPING_MS)
-    network.divert(6, 5)
-    alertIds.unverified = await waitForAlert('firing', 'cannot verify')
-  }
+  alertIds.accepted = await lowerMtu('leaf03')
+  await server.run(`accept alert ${alertIds.accepted} comment intended`)
+  await delay(GROUPING_MS)
+  network.divert(6, 5)
+  alertIds.unverified = await waitForAlert('firing', 'cannot verify')
   return { times: { healthy, cut, faulty: await markTime() }, alertIds }
 }
 

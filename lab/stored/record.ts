@@ -31,7 +31,7 @@ export async function record(server: ReleaseServer, site: ReleaseServer, target:
   print('Changing the settings')
   const tokens = await applyFirstSettings(server)
   await delay(SETTLE_MS)
-  if (server.isAtLeast('0.3.0')) await server.run('config ts learn baseline')
+  await server.run('learn baseline')
   print('Causing faults')
   const timeline = await causeFaults(server, network, agents)
   await delay(SETTLE_MS)

@@ -18,11 +18,6 @@ export class ReleaseServer extends LabServer {
     this.folder = folder
   }
 
-  /** Returns true if this release is the given one, or later. */
-  isAtLeast(version: string): boolean {
-    return this.version.localeCompare(version, 'en', { numeric: true }) >= 0
-  }
-
   override async start(): Promise<void> {
     await super.start()
     await until(`${this.name} is a master`, async () => {

@@ -2,12 +2,11 @@
 
 import { expect } from 'vitest'
 
-/** Returns the words with which the current build runs a recorded command. */
-export function respell(command: string): string[] {
+/** Returns the current spelling of a recorded command. */
+function respell(command: string): string {
   return command
     .replace('config ts show notifier', 'show channels')
     .replace(/^config ts (?!show (certificate|probes|retention|validation))/, '')
-    .split(' ')
 }
 
 /** Keys that are not compared, at any depth, by the start of the command. */
@@ -18,8 +17,8 @@ const IGNORED_KEYS = {
   'show agents': ['status', 'reason', 'skew'],
   'show alerts': ['current'],
   'show outages': ['durationSeconds'],
-  'config ts show audit-syslog': ['behindSeconds', 'problem'],
-  'config ts show notifier': ['duties', 'behind'],
+  'show audit-syslog': ['behindSeconds', 'problem'],
+  'show channels': ['duties', 'behind'],
   'config ts show retention': ['bytes', 'bytesPerDay'],
   // A rule is suppressed for at most a year.
   'show tca': ['suppressUntil'],
@@ -28,7 +27,7 @@ const IGNORED_KEYS = {
   // Each release derives this excerpt from `conditions` in its own way.
   'show events': ['folded'],
   // The changelog lists this key as deleted, like `skew` and those of `moveKeys`.
-  'config ts show read-access': ['readAccessIgnoredBy'],
+  'show read-access': ['readAccessIgnoredBy'],
 }
 
 /** A server that restores a backup has not been recording outages, so it closes those that it imports. */
@@ -43,13 +42,14 @@ const NOT_RESTORED = [
   ...['audit-syslog', 'backup-recipient', 'certificate', 'checks'],
   // The history takes a minute to notice new limits. `show limits` has the same values.
   'retention',
-].map((name) => `config ts show ${name}`)
+].map((name) => respell(`config ts show ${name}`))
 
 /** Returns pairs of a command and a pattern for `toMatchObject`. */
 export function listExpectedAnswers({ tables, history, settings, alerts }, part: 'backup' | 'server') {
   const isRestore = part === 'backup'
   const ignored = [IGNORED_KEYS, isRestore ? IGNORED_AFTER_RESTORE : {}].flatMap(Object.entries)
   return Object.entries({ ...tables, ...history, ...settings, ...(!isRestore && alerts) })
+    .map(([command, answer]) => [respell(command), answer])
     .filter(([command]) => !(isRestore && NOT_RESTORED.includes(command)))
     .map(([command, answer]) => {
       const keys = ignored.flatMap(([start, keys]) => (command.startsWith(start) ? keys : []))

@@ -15,7 +15,7 @@ import { TempRedis } from '../../../../src/cluster/backup/temp-redis.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
 import { discardCluster } from '../../../support/cluster.ts'
 import { fetchRest } from '../../../support/rest.ts'
-import { listExpectedAnswers, respell } from '../../../support/stored-answers.ts'
+import { listExpectedAnswers } from '../../../support/stored-answers.ts'
 import { RECORDED_VERSIONS, readRecording, unpackRecording } from '../../../support/stored-release.ts'
 import { until } from '../../../support/until.ts'
 
@@ -48,7 +48,7 @@ class SingleServer extends LabCluster {
   }
 
   async readJson(command) {
-    const { status, out, err } = await this.netq('ts01', ...respell(command), 'json')
+    const { status, out, err } = await this.netq('ts01', ...command.split(' '), 'json')
     if (status !== 0) throw new Error(`${command} exits with ${status}: ${err}${out}`)
     return JSON.parse(out)
   }
