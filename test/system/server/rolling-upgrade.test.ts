@@ -196,7 +196,9 @@ test('the last upgrade starts the migration, which survives the loss of the mast
   await expect.poll(() => readFileSync(log, 'utf8'), { interval: 10 }).toContain('migrate: backing up')
   await expectToSurviveLossOf('ts02')
   for (const name of NAMES) await expect.poll(() => readFormat(name)).toBe('2')
-  const backups = cluster.servers.flatMap(({ paths }) => listDirectory(paths.archive))
+  const backups = cluster.servers.flatMap(({ paths: { archive } }) =>
+    listDirectory(archive).flatMap((name) => listDirectory(join(archive, name))),
+  )
   expect(backups).toContainEqual(expect.stringMatching(/^appendonly\.aof_master_.*\.gz$/))
 })
 
