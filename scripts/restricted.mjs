@@ -27,11 +27,11 @@ const IN_NAMESPACE = '--in-namespace'
 /**
  * Returns the paths that stay visible. The dependencies of a declared package keep their libraries and data,
  * but not their programs, because a user may lack the package that brings them along.
+ * @param {readonly import('./debian-packages.mjs').InstalledPackage[]} installed
  * @param {readonly import('./tiers.mjs').Need[]} needs
  */
-function listVisiblePaths(needs) {
+function listVisiblePaths(installed, needs) {
   const programs = [['git', 'git'], ...listPrograms(needs)]
-  const installed = readInstalledPackages()
   const base = addDependencies(
     installed,
     installed.filter(({ isBase }) => isBase),
@@ -57,17 +57,27 @@ function findAlternative(link, visible) {
 }
 
 /**
+ * Returns true for what no package installed, such as a cache or an administrator's settings, unless it may
+ * be a program.
+ * @param {string} path
+ * @param {ReadonlySet<string>} packaged
+ */
+const isLocalData = (path, packaged) =>
+  !packaged.has(path) && !PROGRAM_DIRECTORIES.includes(dirname(path)) && !path.startsWith('/usr/local')
+
+/**
  * Fills the overlay's top layer with a whiteout for each entry of a directory that is not visible.
  * @param {string} directory
  * @param {ReadonlySet<string>} visible
+ * @param {ReadonlySet<string>} packaged the paths of all installed packages
  */
-function hideOthers(directory, visible) {
+function hideOthers(directory, visible, packaged) {
   mkdirSync(join(SCRATCH, directory))
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name)
-    if (path === root) continue
+    if (path === root || isLocalData(path, packaged)) continue
     if (visible.has(path) || root.startsWith(`${path}/`)) {
-      if (entry.isDirectory()) hideOthers(path, visible)
+      if (entry.isDirectory()) hideOthers(path, visible, packaged)
       continue
     }
     const alternative = entry.isSymbolicLink() ? findAlternative(path, visible) : undefined
@@ -78,10 +88,11 @@ function hideOthers(directory, visible) {
 
 /** @param {readonly import('./tiers.mjs').Need[]} needs */
 function restrictSystem(needs) {
-  const visible = listVisiblePaths(needs)
+  const installed = readInstalledPackages()
+  const visible = listVisiblePaths(installed, needs)
   execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', SCRATCH])
   execFileSync('mknod', [join(SCRATCH, 'whiteout'), 'c', '0', '0'])
-  hideOthers('/usr', visible)
+  hideOthers('/usr', visible, new Set(listPackageFiles(installed)))
   execFileSync('mount', ['-t', 'overlay', '-o', `lowerdir=${SCRATCH}/usr:/usr`, 'overlay', '/usr'])
   // Outside this mount namespace, the names of its network namespaces would be broken entries.
   execFileSync('mount', ['--mkdir', '-t', 'tmpfs', 'tmpfs', '/run/netns'])
