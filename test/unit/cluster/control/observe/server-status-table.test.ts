@@ -1,10 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/cts-auth/health-snapshot.ts'
 import { serverStatuses } from '../../../../../src/base/messages/server-status.ts'
-import { resolvePaths } from '../../../../../src/base/platform/paths.ts'
 import {
   formatPendingChanges,
   listPendingChanges,
@@ -19,7 +17,6 @@ import {
 import type { PeerPollResult } from '../../../../../src/cluster/definitions/server-report.ts'
 import { checkClusterHealth } from '../../../../../src/cluster/health/cluster-check.ts'
 import { evaluateProbe } from '../../../../../src/cluster/health/probes.ts'
-import { loadOrCreateTlsIdentity } from '../../../../../src/cluster/pki/identity.ts'
 import { getWriteOutageReason } from '../../../../../src/notifier/write-state.ts'
 import {
   A,
@@ -167,9 +164,8 @@ test('reports a lack of quorum only when it lasts', () => {
 })
 
 test("the server detail shows the certificate's expiry, and tolerates an invalid certificate", () => {
-  const directory = mkdtempSync(join(tmpdir(), 'sv-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  const { certificate } = loadOrCreateTlsIdentity(resolvePaths(directory))
+  const path = '../../../../fixtures/formats/identity/1/4e69027/etc/cts/identity.crt'
+  const certificate = readFileSync(join(import.meta.dirname, path), 'utf8')
   const certificateCell = (pem: string, now = Date.now()) => {
     const [row] = buildRows()
     const report = { ...member(A), certificate: pem }

@@ -22,8 +22,8 @@ import { createAlert, createAlertingStatus } from '../../../support/query/sample
 import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
 import { selectCases } from '../../../support/thorough.ts'
+import { leafSpine } from '../../../unit/query/trace/helpers.ts'
 import { readAllFixtureRows } from '../../tables/shown.ts'
-import { leafSpine } from '../trace/helpers.ts'
 
 const VALID_TOKEN = `netq_${'a'.repeat(43)}`
 
