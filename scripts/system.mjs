@@ -28,7 +28,7 @@ const nftables = ['nft', 'nftables']
 
 /**
  * Optional: the independent implementations against which encrypted backups, HTTPS and SSH keys are tested,
- * and the client with which tests inspect Redis.
+ * the client with which tests inspect Redis, and the CLI's pager.
  * @type {typeof needed}
  */
 const testClientPrograms = [
@@ -36,6 +36,7 @@ const testClientPrograms = [
   ['curl', 'curl'],
   ['ssh-keygen', 'openssh-client'],
   ['redis-cli', 'redis-tools'],
+  ['less', 'less'],
 ]
 
 /**

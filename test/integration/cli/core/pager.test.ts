@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { formatTable } from '../../../../src/base/text/format/table.ts'
+import { skipWithout } from '../../../setup/skip.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'
@@ -35,6 +36,7 @@ const runOnTerminal = (command: string, env: NodeJS.ProcessEnv) =>
   })
 
 it('pages long output until the user quits', async () => {
+  skipWithout('less')
   const terminal = openTerminal({})
   await until('a screen', () => terminal.output.includes('swp15 '))
   terminal.type(' ')

@@ -23,7 +23,7 @@ import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
 import { selectCases } from '../../../support/thorough.ts'
 import { leafSpine } from '../../../unit/query/trace/helpers.ts'
-import { readAllFixtureRows } from '../../tables/shown.ts'
+import { readAllFixtureRows } from '../../../unit/tables/shown.ts'
 
 const VALID_TOKEN = `netq_${'a'.repeat(43)}`
 
