@@ -74,10 +74,10 @@ describe('without a Debian mirror', () => {
     expect(status, out).toBe(0)
     expect(out).toMatch(/Test Files +\d passed/)
     expect(out.trimEnd().split('\n').slice(-2)).toEqual([
-      'Missing programs: redis-server, redis-sentinel, ip, openssl, age, curl, ssh-keygen, redis-cli. ' +
+      'Missing programs: redis-server, redis-sentinel, ip, openssl, age, curl, ssh-keygen, redis-cli, less. ' +
         'Left out: the integration tests and the failover test.',
       'To include them, run as root: apt-get update && apt-get install --yes ' +
-        'redis-server redis-sentinel iproute2 openssl age curl openssh-client redis-tools',
+        'redis-server redis-sentinel iproute2 openssl age curl openssh-client redis-tools less',
     ])
   })
 
