@@ -80,6 +80,8 @@ class SingleServer extends LabCluster {
   }
 }
 
+const RELEASES_WITH_FORMAT_1 = ['0.2.0', '0.3.0', '0.4.0', '0.5.0']
+
 const findBackup = (directory) =>
   readdirSync(directory, { recursive: true }).find((name) => name.endsWith('.gz.age'))
 
@@ -100,10 +102,12 @@ describe.each(RECORDED_VERSIONS)('what %s stored', (version) => {
     await expect.poll(() => lab.readStoreFormat()).toBe(STORE_FORMAT_VERSION)
     await lab.expectAnswers(listExpectedAnswers(recording, 'server'))
 
-    const { archive } = lab.server.paths
-    const before = await lab.loadBackup(join(archive, findBackup(archive)))
-    expect(await before.redis.hget(buildStoreKeys(before.prefix).cluster, 'format')).toBe('1')
-    expect(before.hosts.toSorted()).toEqual(Object.keys(recording.network).toSorted())
+    if (RELEASES_WITH_FORMAT_1.includes(version)) {
+      const { archive } = lab.server.paths
+      const before = await lab.loadBackup(join(archive, findBackup(archive)))
+      expect(await before.redis.hget(buildStoreKeys(before.prefix).cluster, 'format')).toBe('1')
+      expect(before.hosts.toSorted()).toEqual(Object.keys(recording.network).toSorted())
+    }
 
     const query = async (token) => (await fetchRest(recording.address, '/api/v1/agents', { token })).status
     await expect.poll(() => query(recording.tokens.api)).toBe(200)
