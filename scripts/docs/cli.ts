@@ -152,7 +152,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Access and enrollment',
     pattern:
-      /^((config ts )?\w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent|read-access|security)|config ts harden|decommission) /,
+      /^((config ts )?\w+ (certificate|enrollment|enrollment-token|api-token|agent|read-access|security)|decommission) /,
     intro: `These commands control which agents and API clients the servers accept. See
       [access control](../operations/access.md), [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },

@@ -66,7 +66,7 @@ export async function runEmbeddedCli(
 }
 
 /** These steps only report that a preview changed nothing, so they become the outcome `previewed`. */
-const PREVIEW_END_CODES: readonly string[] = ['dry-run', 'harden-dry-run', NOT_CONFIRMED_ERROR.code]
+const PREVIEW_END_CODES: readonly string[] = ['dry-run', NOT_CONFIRMED_ERROR.code]
 
 /** Runs or previews an administrative command for a console form, and reports its progress as typed steps. */
 export async function runEmbeddedAdminAction(

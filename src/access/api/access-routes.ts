@@ -7,10 +7,9 @@ import { isConfirmed, serveCommand } from '../../cluster/api/core/stream-steps.t
 import { fetchClusterView } from '../../cluster/api/status/cluster-view.ts'
 import { acceptAgentRoute } from '../../settings/enrollment/routes.ts'
 import { acceptAgents, parseAcceptRequest } from '../../settings/enrollment/server/accept-agents.ts'
-import { decommissionRoute, hardenRoute } from '../definitions/routes.ts'
-import { hardenCluster } from './harden.ts'
+import { decommissionRoute } from '../definitions/routes.ts'
 
-/** Registers the commands that admit hosts, remove them, and lock out the rest. */
+/** Registers the commands that admit and remove hosts. */
 export function registerAccessRoutes(
   server: FastifyInstance,
   deps: AdminCommandDeps & { readonly paths: InstallPaths; readonly log: Logger },
@@ -26,13 +25,5 @@ export function registerAccessRoutes(
     log,
     decommissionRoute,
     (request) => (emit) => decommissionHosts(deps, { ...request.input, yes: isConfirmed(request) }, emit),
-  )
-  serveCommand(
-    server,
-    log,
-    hardenRoute,
-    ({ body }) =>
-      (emit) =>
-        hardenCluster(deps, body ?? {}, emit),
   )
 }

@@ -22,13 +22,12 @@ import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
 import { readAuditForwarding } from '../../settings/audit-syslog/server/handlers.ts'
 import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
-import { getClearTextMode } from '../../settings/clear-text/section.ts'
+import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import { listUnreachableMembers } from '../../settings/read-access/section.ts'
-import { listUnconfirmedServers } from '../../settings/store-access/section.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
+import { readReadAccess, readScalarSetting } from '../../store/settings/scalar.ts'
 import { showSecurityRoute } from '../definitions/routes.ts'
-import { readAccessSettings } from './access-settings.ts'
 
 const { create } = securityFindings
 
@@ -52,25 +51,20 @@ async function findStoredWeaknesses(
   poll: ClusterPollResult,
 ): Promise<SecurityFinding[]> {
   const store = await openLocalStore(deps)
-  const [{ enrollment, readAccess, storeAccess, clearText }, hosts, tokens, recipients] = await Promise.all([
-    readAccessSettings(store),
+  const [enrollment, readAccess, hosts, tokens, recipients] = await Promise.all([
+    readScalarSetting(store, enrollmentSetting),
+    readReadAccess(store),
     readHostIdentities(store),
     readNamedRecords(store, apiTokenSetting),
     readNamedRecords(store, backupRecipientSetting),
   ])
+  if (readAccess === undefined) throw new Error("this server's Redis has no data yet")
   const findings: SecurityFinding[] = []
   const { redis } = poll.mine
   if (redis?.role !== 'master' && !redis?.linkUp)
     findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
   if (readAccess === 'open') findings.push(create('open-read-access'))
   if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
-  if (storeAccess === 'open') findings.push(create('open-store-access'))
-  const unconfirmed = listUnconfirmedServers(poll)
-  if (storeAccess === 'enrolled' && unconfirmed.length > 0)
-    findings.push(create('store-access-unconfirmed', { servers: unconfirmed }))
-  const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
-  if (clearText === 'allowed') findings.push(create('clear-text-permitted'))
-  else if (servers.length > 0) findings.push(create('clear-text-unconfirmed', { servers }))
   const addHosts = (
     code: 'hosts-without-secret' | 'hosts-known-by-address',
     matches: (host: HostIdentity) => boolean,
@@ -79,8 +73,6 @@ async function findStoredWeaknesses(
     if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
   }
   addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
-  if (readAccess === 'enrolled' && storeAccess === 'open')
-    addHosts('hosts-known-by-address', ({ isKnownByAddress }) => isKnownByAddress)
   const names = tokens.filter(({ until }) => until === undefined).map(({ name }) => name)
   if (names.length > 0) findings.push(create('tokens-without-expiry', { names: names.sort(naturalCompare) }))
   const withPlainCopies = poll.reports.filter(({ backups }) => backups?.unencrypted).map(({ ip }) => ip)

@@ -1,11 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { z } from 'zod'
-import {
-  optionalField,
-  type SchemaOutput,
-  safeNameSchema,
-  safeTextSchema,
-} from '../../base/messages/schemas.ts'
+import { type SchemaOutput, safeNameSchema } from '../../base/messages/schemas.ts'
 
 /** The request header in which a node names its host: `<hostname>`, or `<hostname> <credential>`. */
 export const NODE_IDENTITY_HEADER = 'netq-node'
@@ -49,15 +44,4 @@ export const anonymousReadersSchema = z.object({
   readers: z
     .array(z.object({ address: safeNameSchema, queries: z.number(), idleMs: z.number() }))
     .max(MAX_ANONYMOUS_READERS),
-})
-
-export const MAX_CLEAR_TEXT_CLIENTS = 2000
-
-/** The clients of one server that hardening affects. A part that is unavailable has a problem instead. */
-export type ServerClients = SchemaOutput<typeof serverClientsSchema>
-export const serverClientsSchema = z.object({
-  clearText: optionalField(z.array(safeNameSchema).max(MAX_CLEAR_TEXT_CLIENTS)),
-  clearTextProblem: optionalField(safeTextSchema),
-  anonymous: optionalField(anonymousReadersSchema),
-  anonymousProblem: optionalField(safeTextSchema),
 })

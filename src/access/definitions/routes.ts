@@ -7,13 +7,6 @@ const DAY_MS = 86_400_000
 
 export const showSecurityRoute = { path: '/v1/security/show', role: 'anyone' } satisfies AdminRoute
 
-export const hardenRoute = {
-  path: '/v1/harden',
-  role: 'administrator',
-  auditName: 'netq config ts harden',
-  hasDryRun: true,
-} satisfies AdminRoute
-
 /** The client reads the files with its user's rights and sends their content. cts-auth is given no path. */
 export const addCertificateRoute = {
   path: '/v1/certificate/add',

@@ -1,5 +1,4 @@
 import { createConnection } from 'node:net'
-import { listLocalClients } from '../../access/api/server-clients.ts'
 import { callRoute } from '../../base/http/client/call-route.ts'
 import { logThrottledClients } from '../../base/http/connection-limiter.ts'
 import { listenOnServerAddress } from '../../base/platform/net/server-addresses.ts'
@@ -81,10 +80,6 @@ export async function servePeers(
     editBaseline: async (command) => {
       state.requireMember()
       return editBaselineLocally({ paths, log, local, controller, flusher }, command)
-    },
-    listClients: () => {
-      state.requireMember()
-      return listLocalClients({ self, paths, local, controller })
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
     readHistory: (request) =>

@@ -123,9 +123,6 @@ export const progressSteps = defineCatalog({
     { master: safeNameSchema, replicas: nameListSchema },
     (f) => `HA mode is on: ${f.master} is the master, ${joinWithAnd(f.replicas)} are its replicas.`,
   ),
-  'replication-unencrypted': fixedMessage(
-    'Replication between the servers is not encrypted, because ports 6379 and 26379 accept clear text. To require TLS, run: netq config ts harden',
-  ),
   'cluster-incomplete': unfinished('The cluster is not fully formed yet'),
 
   // add server: reconfiguring a cluster.
@@ -594,64 +591,6 @@ export const progressSteps = defineCatalog({
   ),
   'look-at-backups': fixedMessage(
     'The restore continues in the background. To monitor progress: netq config ts show backups',
-  ),
-
-  // harden
-  'harden-plan': defineMessage(
-    { setting: safeNameSchema, from: safeNameSchema, to: safeNameSchema },
-    (f) => `Plan: set ${f.setting} ${f.to} (now ${f.from}).`,
-  ),
-  'enrollment-lockout': fixedMessage(
-    'New hosts will need an enrollment token or approval. Hosts that are already enrolled keep their access; to review them: netq show agents',
-  ),
-  'clear-text-clients': defineMessage(
-    hosts,
-    (f) =>
-      `Disconnected: ${formatHosts(f)} ${inflect(f, 'uses', 'use')} Redis in clear text. Agents that support TLS reconnect by themselves; other clients are locked out.`,
-  ),
-  'anonymous-reader': defineMessage(
-    { address: safeNameSchema, queries: numberFactSchema, lastRead: numberFactSchema },
-    (f) =>
-      `Locked out: ${f.address} is not recognized as an enrolled node, and sent ${pluralize(f.queries, 'query', 'queries')} without a token, the last at ${formatIsoSeconds(f.lastRead * 1000)}.`,
-  ),
-  'readers-need-token': fixedMessage(
-    'To keep such a client working, enroll it, or give it a token: netq add api-token <name>',
-  ),
-  'readers-observed-since': defineMessage(
-    { server: safeNameSchema, since: numberFactSchema, truncated: booleanFactSchema },
-    (f) =>
-      `Unknown: ${f.server} knows its readers only since ${formatIsoSeconds(f.since * 1000)}, ${f.truncated ? 'because there are too many' : 'when its netqd started'}.`,
-  ),
-  'readers-unknown': defineMessage(
-    { server: safeNameSchema, problem: safeTextSchema },
-    (f) => `Unknown: ${f.server} cannot list its anonymous readers: ${ensurePeriod(f.problem)}`,
-  ),
-  'clear-text-clients-unknown': defineMessage(
-    { server: safeNameSchema, problem: safeTextSchema },
-    (f) => `Unknown: ${f.server} cannot list its clear-text clients: ${ensurePeriod(f.problem)}`,
-  ),
-  'hosts-without-login': defineMessage(
-    hosts,
-    (f) =>
-      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Each needs a unique hostname, and TLS to the servers. Decommission any that is gone.`,
-  ),
-  'store-access-still-open': fixedMessage(
-    'Store access is STILL OPEN: anyone with the key prefix can read and change telemetry. When that step is possible, run again: netq config ts harden',
-  ),
-  'no-lockouts-found': fixedMessage('No agent or reader was found that would be locked out.'),
-  'harden-dry-run': fixedMessage('Dry run: nothing was changed. To apply the plan: netq config ts harden'),
-  'harden-applied': defineMessage(
-    { setting: safeNameSchema, to: safeNameSchema },
-    (f) => `  set ${f.setting} ${f.to}`,
-  ),
-  'harden-incomplete': fixedMessage(
-    'Hardening is incomplete. To finish it, run again: netq config ts harden',
-  ),
-  hardened: fixedMessage(
-    'Hardened. Servers and agents apply the settings within seconds. To verify: netq config ts show security',
-  ),
-  'already-hardened': fixedMessage(
-    'Enrollment, read access and clear text are already restricted. Nothing was changed. For other findings: netq config ts show security',
   ),
 
   ...deviceSteps,

@@ -1,6 +1,5 @@
 import { formatIsoSeconds } from '../text/parse/time.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
-import { FIXED_BY_HARDEN } from './hardening.ts'
 import {
   booleanFactSchema,
   nameListSchema,
@@ -25,20 +24,6 @@ export const securityFindings = defineCatalog({
     { canRead: booleanFactSchema },
     (f) =>
       `Enrollment is open. Any host can enroll${f.canRead ? ', report false data, and read all telemetry as an enrolled node' : ' and report false data'}.`,
-  ),
-  'open-store-access': fixedMessage(
-    'Store access is open. Anyone with the key prefix, which is in every unencrypted backup and on every former server, can read and change telemetry.',
-  ),
-  'store-access-unconfirmed': defineMessage(
-    servers,
-    (f) => `Store access is set to enrolled, but that is not confirmed on ${f.servers.join(', ')}.`,
-  ),
-  'clear-text-permitted': fixedMessage(
-    'Clear text is allowed. An eavesdropper between the servers can read the store and capture the replication passwords.',
-  ),
-  'clear-text-unconfirmed': defineMessage(
-    servers,
-    (f) => `Clear text is set to refused, but that is not confirmed on ${f.servers.join(', ')}.`,
   ),
   'hosts-without-secret': defineMessage(
     hosts,
@@ -119,10 +104,6 @@ const REMEDIES: Readonly<
 > = {
   'open-read-access': ['weak', 'netq set read-access enrolled'],
   'open-enrollment': ['weak', 'netq set enrollment token'],
-  'open-store-access': ['weak', 'netq set store-access enrolled'],
-  'store-access-unconfirmed': ['unknown', 'netq config ts show server'],
-  'clear-text-permitted': ['weak', 'netq set clear-text refused'],
-  'clear-text-unconfirmed': ['unknown', 'netq show clear-text'],
   'hosts-without-secret': [
     'weak',
     'upgrade each node and give it a unique hostname; if it is gone: netq decommission <hostname>',
@@ -162,9 +143,5 @@ export function formatSecurityReport(findings: readonly SecurityFinding[]): stri
     const label = status === 'weak' ? 'Fix' : 'Check'
     return `${status.toUpperCase()}: ${securityFindings.format(finding)}\n  ${label}: ${fix}\n`
   })
-  if (findings.some(({ code }) => FIXED_BY_HARDEN.includes(code)))
-    paragraphs.push(
-      'To restrict enrollment, read access, store access and clear text in one step, start with: netq config ts harden dry-run\n',
-    )
   return paragraphs.join('\n')
 }

@@ -1,4 +1,4 @@
-import { decommissionRoute, hardenRoute, showSecurityRoute } from '../../access/definitions/routes.ts'
+import { decommissionRoute, showSecurityRoute } from '../../access/definitions/routes.ts'
 import type { RouteBody } from '../../base/protocol/route.ts'
 import { selectsSeveral } from '../../base/text/net/node-selector.ts'
 import { backUpRoute, showBackupsRoute } from '../../cluster/definitions/backup-routes.ts'
@@ -84,12 +84,6 @@ export const clusterCommands: AdminCommandSpecs = {
   'config ts show security': {
     summary: 'List the weak security settings, each with its consequence and the command that fixes it',
     route: showSecurityRoute,
-  },
-  'config ts harden [dry-run] [yes]': {
-    summary: 'Close enrollment, anonymous reads and writes, and clear text. First lists who is locked out',
-    examples: ['netq config ts harden dry-run'],
-    route: hardenRoute,
-    body: (args) => ({ dryRun: args['dry-run'] }),
   },
   'config ts backup': {
     summary: "Create an on-demand backup of this server's data store",

@@ -200,9 +200,9 @@ const nodeCommands: readonly CliCommand[] = [
 const shellCommands: readonly CliCommand[] = [
   {
     usage:
-      'setup [address <ip>] [slack <slack-url>|pagerduty <integration-key>|alertmanager <alertmanager-url>|webhook <url> secret <secret>] [probes] [flows] [harden] [servers <addresses>] [yes]',
+      'setup [address <ip>] [slack <slack-url>|pagerduty <integration-key>|alertmanager <alertmanager-url>|webhook <url> secret <secret>] [probes] [flows] [servers <addresses>] [yes]',
     summary:
-      'Set up a new server: hardening, a tested channel, probes, flows, a cluster and nodes. With `yes`, it asks nothing',
+      'Set up a new server: enrollment, a tested channel, probes, flows, a cluster and nodes. With `yes`, it asks nothing',
     values: {
       ip: 'address at which the nodes reach this server',
       'slack-url': 'URL of an incoming webhook',
@@ -212,7 +212,7 @@ const shellCommands: readonly CliCommand[] = [
       secret: 'signing secret, 16 to 1000 characters',
       addresses: 'three addresses with commas, this server first',
     },
-    examples: ['netq setup', 'netq setup probes flows harden yes'],
+    examples: ['netq setup', 'netq setup probes flows yes'],
     handledBy: 'here',
     run: async (args, context) => (await import('./setup.ts')).runSetup(args, context),
   },

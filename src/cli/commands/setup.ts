@@ -3,9 +3,7 @@
 import { isIP } from 'node:net'
 import { findServerListProblem } from '../../base/config/server-list-validation.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
-import { mayLockOut } from '../../base/messages/hardening.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
-import type { AdminActionStep } from '../../console/definitions/console-api.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
@@ -13,8 +11,6 @@ import { captureCommand, runSubcommand } from '../core/subcommand.ts'
 import { findCommand } from '../parse/match.ts'
 import { planChannel, requireValidChannelFlags } from './setup-channel.ts'
 import { Questioner } from './setup-questions.ts'
-
-const HARDEN = ['config', 'ts', 'harden']
 
 const GROWTH_QUESTION = 'For a cluster, its three addresses, this one first (Enter to skip):'
 
@@ -50,9 +46,8 @@ const planLastStep: StepPlanner = async (args, questioner) => {
   return [['setup', 'node', ...(address ? ['address', String(address)] : [])]]
 }
 
-/** Security comes first, so that no later failure leaves the server open with a channel's secret in it. */
 const STEPS: readonly StepPlanner[] = [
-  planSecurity,
+  planEnrollment,
   planChannel,
   createSwitchPlanner('probes', 'probes', 'Let the agents ping their gateways and each other?', false),
   createSwitchPlanner('flows', 'flow-learning', 'Let the agents report which TCP services are in use?', true),
@@ -146,27 +141,10 @@ async function isEnrollmentOpen(context: CommandContext): Promise<boolean> {
   return reply?.enrolment === 'open'
 }
 
-/** Shows whom hardening would lock out, and asks. Yes is the default only if the dry run finds nobody. */
-async function askToHarden(questioner: Questioner, context: CommandContext): Promise<boolean> {
-  const { status, out } = await captureCommand([...HARDEN, 'dry-run', 'json'], context)
-  const lines = out.split('\n').map((line) => parseJsonObject(line) as AdminActionStep | undefined)
-  // The last line has only the exit status.
-  const steps = lines.flatMap((step) => (step?.code === undefined ? [] : step))
-  if (steps.some(({ code }) => code === 'already-hardened')) return false
-  const lockouts = steps.filter(mayLockOut)
-  const isSafe = status === 0 && lockouts.length === 0
-  const shown = isSafe ? steps.filter(({ code }) => code === 'no-lockouts-found') : lockouts
-  await context.io.out(shown.map(({ sentence }) => `${sentence}\n`).join(''))
-  return questioner.confirm('Harden the server, so that every agent needs TLS and a login?', isSafe)
-}
-
-async function planSecurity(
-  args: QueryArguments,
-  questioner: Questioner,
+async function planEnrollment(
+  _args: QueryArguments,
+  _questioner: Questioner,
   context: CommandContext,
 ): Promise<string[][]> {
-  const steps = (await isEnrollmentOpen(context)) ? [['set', 'enrollment', 'token']] : []
-  if (args.harden || (questioner.isInteractive && (await askToHarden(questioner, context))))
-    steps.push([...HARDEN, 'yes'])
-  return steps
+  return (await isEnrollmentOpen(context)) ? [['set', 'enrollment', 'token']] : []
 }

@@ -334,7 +334,6 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'import labels': 'show labels',
   'del imported-labels': 'show labels',
   'add filter': 'show channels',
-  'config ts harden': 'config ts show security',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.
   'config ts': 'show channels',

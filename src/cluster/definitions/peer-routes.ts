@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { serverClientsSchema } from '../../access/definitions/read-access.ts'
 import type { Route } from '../../base/protocol/route.ts'
 import {
   baselineCommandSchema,
@@ -124,12 +123,6 @@ export const peerRoutes = {
     response: peerResponseSchemas.past,
     responseName: 'history response',
     maxResponseBytes: MAX_HISTORY_BODY_BYTES,
-  },
-  clients: {
-    path: '/v1/clients',
-    response: serverClientsSchema,
-    responseName: 'client list',
-    method: 'GET',
   },
   wakeUp: {
     path: '/v1/hurry',

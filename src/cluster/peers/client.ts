@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ServerClients } from '../../access/definitions/read-access.ts'
 import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
 import { type Destination, readResponseBody, sendRequest } from '../../base/http/client/request.ts'
 import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
@@ -293,11 +292,6 @@ export class PeerClient {
       body,
       timeoutMs: BASELINE_QUERY_TIMEOUT_MS + SETTING_TIMEOUT_MS,
     })
-  }
-
-  /** Lists the clients of `ip` that hardening affects. */
-  async listClients(ip: string): Promise<ServerClients> {
-    return this.request(ip, peerRoutes.clients, { timeoutMs: OPERATOR_TIMEOUT_MS })
   }
 
   /** Reads interface statistics from `ip`. */

@@ -3,7 +3,6 @@ import type { Server } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
-import type { ServerClients } from '../../access/definitions/read-access.ts'
 import {
   getRemoteAddress,
   limitConnections,
@@ -103,8 +102,6 @@ export interface PeerHandlers {
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** Reads from the local netq-history. */
   readHistory(request: HistoryPeerRequest): Promise<object>
-  /** Lists this server's clients that hardening affects. */
-  listClients(): Promise<ServerClients>
   /** Connects to the local Redis, for a member that cannot. */
   connectToRedis(): Socket
   candidates: ProposedServerSource
@@ -231,7 +228,6 @@ export function createPeerServer(
   serve(peerRoutes.baseline, (command) => handlers.editBaseline(command))
   serve(peerRoutes.stats, (request) => handlers.stats(request))
   serve(peerRoutes.history, (request) => handlers.readHistory(request))
-  serve(peerRoutes.clients, () => handlers.listClients())
   serve(peerRoutes.wakeUp, () => void handlers.wakeUp())
   return server as FastifyInstance<Server>
 }

@@ -119,19 +119,6 @@ local function greet(args, wants_login)
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end
 
--- netq_hello host id session agent-time [secret [address [token [former-names [verifiers [next-secret]]]]]]
--- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
--- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
--- number is final. `address` is self-reported by the agent. `verifiers` become its login (logins.lua), and
--- `next-secret` replaces its secret.
--- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
--- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
--- if a new host must retry later; RENAMING while the host of one of its former names is being renamed;
--- NOLOGIN if the connection's user may not do what the hello needs, so that the agent has to ask for a login.
-local function hello(_, args)
-  return greet(args, false)
-end
-
 local function foreign_error(host)
   return redis.error_reply('FOREIGN another agent or connection is now writing for ' .. host)
 end
@@ -239,5 +226,4 @@ local function read_pins()
 end
 
 register('netq_vouched', read_pins, 'no-writes')
-register('netq_hello', hello, 'allow-oom')
 register('netq_beat', agent_heartbeat, 'allow-oom')

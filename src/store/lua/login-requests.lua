@@ -2,6 +2,19 @@
 
 local SERVER_AGENTS = CONTROL .. 'server-agents'
 
+-- netq_hello host id session agent-time [secret [address [token [former-names [verifiers [next-secret]]]]]]
+-- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
+-- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
+-- number is final. `address` is self-reported by the agent. `verifiers` become its login (logins.lua), and
+-- `next-secret` replaces its secret.
+-- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
+-- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
+-- if a new host must retry later; RENAMING while the host of one of its former names is being renamed;
+-- NOLOGIN if the connection's user may not do what the hello needs, so that the agent has to ask for a login.
+local function hello(_, args)
+  return greet(args, false)
+end
+
 -- netq_login <the arguments of netq_hello>
 -- Says hello for an agent that cannot log in yet, which stores its login. Returns what netq_hello does.
 local function grant_login(_, args)
@@ -84,6 +97,7 @@ local function revoke_server(_, args)
   return hosts
 end
 
+register('netq_hello', hello, 'allow-oom')
 register_for_servers('netq_login', grant_login, 'allow-oom')
 register_for_servers('netq_revoke', revoke, 'allow-oom')
 register_for_servers('netq_server_agent', record_server_agent, 'allow-oom')

@@ -1,6 +1,5 @@
 /** Decides how far each step of the setup is. What is unknown never counts as done. */
 
-import { FIXED_BY_HARDEN } from '../../../src/base/messages/hardening.ts'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
 import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
 import type { AgentsResponse } from '../../../src/detect/definitions/alerts/network-verdict.ts'
@@ -16,12 +15,11 @@ export interface StepProgress {
 /** A source is undefined while it is loading, and after it has failed. */
 interface SetupSources {
   readonly configuration: Configuration
-  readonly findings: readonly string[] | undefined
   readonly agents: AgentsResponse['agents'] | undefined
   readonly cluster: Pick<ConsoleClusterStatus, 'formed' | 'state' | 'servers'> | undefined
 }
 
-type StepName = 'harden' | 'nodes' | 'channel' | 'probes' | 'flows' | 'cluster'
+type StepName = 'nodes' | 'channel' | 'probes' | 'flows' | 'cluster'
 
 const UNKNOWN: StepProgress = { state: 'unknown' }
 const toProgress = (isDone: boolean): StepProgress => ({ state: isDone ? 'done' : 'open' })
@@ -47,10 +45,9 @@ function assessCluster({ cluster }: SetupSources): StepProgress {
 }
 
 export function assessSetup(sources: SetupSources): Record<StepName, StepProgress> {
-  const { configuration, findings } = sources
+  const { configuration } = sources
   const channels = listObjects(configuration.channels).length
   return {
-    harden: findings ? toProgress(findings.every((code) => !FIXED_BY_HARDEN.includes(code))) : UNKNOWN,
     nodes: assessNodes(sources),
     channel:
       channels > 0 ? { state: 'done', text: `${pluralize(channels, 'channel')} added.` } : { state: 'open' },

@@ -1,6 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import { mayLockOut } from '../../../src/base/messages/hardening.ts'
+import { useState } from 'preact/hooks'
 import type { AdminAction, ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
 import { consoleClusterRoute } from '../../../src/console/definitions/routes.ts'
 import type { AgentsResponse } from '../../../src/detect/definitions/alerts/network-verdict.ts'
@@ -37,13 +36,6 @@ const LEARN_FLOWS: NonNullable<AdminAction['offer']> = {
   label: 'Learn flows: let the agents report which TCP services are in use',
   words: ['set', 'flow-learning', 'on'],
 }
-const HARDEN: AdminAction = {
-  title: 'Harden',
-  description: 'Closes enrollment, and requires TLS and a login from every agent.',
-  toWords: () => ['config', 'ts', 'harden'],
-  hasPreview: true,
-  isObjection: mayLockOut,
-}
 
 const STATE_MARKS: Readonly<Record<StepProgress['state'], readonly [StatusLevel, string]>> = {
   done: ['good', 'Done'],
@@ -71,13 +63,9 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
   const agents = useCurrent<AgentsResponse>(toRestPath('agents'))?.agents
   const cluster = useCurrent<ConsoleClusterStatus>(consoleClusterRoute.path)
   const findings = useSecurityFindings(revision)
-  const steps = assessSetup({ configuration, findings, agents, cluster })
+  const steps = assessSetup({ configuration, agents, cluster })
   const doneCount = Object.values(steps).filter(({ state }) => state === 'done').length
   const isEnrollmentOpen = findings?.includes('open-enrollment') === true
-  // A server that was never set up begins with the first step.
-  useEffect(() => {
-    if (isEnrollmentOpen) setAction((open) => open ?? HARDEN)
-  }, [isEnrollmentOpen])
   const reload = () => {
     setRevision((last) => last + 1)
     onChange()
@@ -102,13 +90,6 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
         </p>
       </div>
       <ol class="settings-list">
-        <Step
-          title="Harden"
-          progress={steps.harden}
-          text="Admit only your own nodes, each with TLS and a login."
-        >
-          {steps.harden.state !== 'done' && toButton(HARDEN)}
-        </Step>
         <Step
           title="Add nodes"
           progress={steps.nodes}

@@ -159,7 +159,6 @@ async function trackChange(
       gap = findNonConvergenceReason(reports, order, absent)
       const isConverged = [...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap
       if (isConverged && isRotationOver(poll)) {
-        if (joining !== undefined) warnOfClearText(reports, emit)
         emit(buildConvergedProgressStep(reports, order, absent))
         return EXIT_STATUS.success
       }
@@ -240,7 +239,6 @@ function reportFormation(
   if (!findNonConvergenceReason(reports, order) && poll.mine.desired?.formed) {
     if (!isRotationOver(poll)) return undefined
     const master = findMasterReport(reports)?.ip ?? ''
-    warnOfClearText(reports, emit)
     emit(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT_STATUS.success
   }
@@ -258,11 +256,6 @@ function reportFormation(
     if (redis?.syncing !== undefined) emit(progressSteps.create('copies', { server: ip }))
   }
   return undefined
-}
-
-/** Precedes the result, which scripts expect on the last line. The master's port decides for all replicas. */
-function warnOfClearText(reports: readonly ServerReport[], emit: EmitProgress): void {
-  if (!findMasterReport(reports)?.redis?.onlyTls) emit(progressSteps.create('replication-unencrypted'))
 }
 
 /** Tells the operator which servers still need the list, and returns the exit status. */
