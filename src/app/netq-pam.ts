@@ -10,7 +10,13 @@ import type {
   PamRequest,
 } from '../access/definitions/pam-helper.ts'
 import type { UserRole } from '../access/definitions/roles.ts'
-import { isAdministrator, isLocalAccount, isOperator } from '../base/platform/accounts.ts'
+import {
+  isAdministrator,
+  isListedAsReader,
+  isLocalAccount,
+  isOperator,
+  isReader,
+} from '../base/platform/accounts.ts'
 import { isInContainer } from '../base/platform/daemon/container.ts'
 import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../base/platform/native/nss.ts'
 import {
@@ -21,6 +27,7 @@ import {
   runPamTransaction,
 } from '../base/platform/native/pam.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
+import { formatReaderCreation, formatReaderGrant } from '../base/platform/reader-grant.ts'
 import type { LoginMessage } from '../console/definitions/console-api.ts'
 
 const LOGIN_SERVICE = 'netq'
@@ -82,25 +89,36 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
   // PAM overlooks a lock that was set while it waited at a prompt.
   if (isKnownAccount && isPasswordLocked && !wasPasswordLocked)
     return { why: INVALID_CREDENTIALS_MESSAGE, isKnownAccount, messages }
+  const role = await lookUpRole(user, paths)
+  if (role === undefined) {
+    const command = account === 'missing' ? formatReaderCreation(user) : formatReaderGrant(user)
+    const why = `Your account is in none of netq's groups. To let it log in, an administrator runs on this server: ${command}`
+    // PAM has verified the name, so it is not a mistyped password.
+    return { why, isKnownAccount: true, lacksGroup: true, messages }
+  }
   const baseline = {
     uid: typeof account === 'string' ? null : account.uid,
     isLocal: isLocalAccount(user),
     isPasswordLocked,
   }
-  return { role: await lookUpRole(user, paths), baseline, messages }
+  return { role, baseline, messages }
 }
 
-async function lookUpRole(user: string, paths: InstallPaths): Promise<UserRole> {
+async function lookUpRole(user: string, paths: InstallPaths): Promise<UserRole | undefined> {
   const account = await lookUpUnixAccount(user)
-  if (typeof account === 'string') return 'reader'
-  const groups = await listUnixGroups(user, account)
-  if (isAdministrator(account.uid, groups, paths)) return 'administrator'
-  return isOperator(groups, paths) ? 'operator' : 'reader'
+  if (typeof account !== 'string') {
+    const groups = await listUnixGroups(user, account)
+    if (isAdministrator(account.uid, groups, paths)) return 'administrator'
+    if (isOperator(groups, paths)) return 'operator'
+    if (isReader(account.uid, groups, paths)) return 'reader'
+  }
+  return isListedAsReader(user, paths) ? 'reader' : undefined
 }
 
 /** Local accounts come first, so that a directory that hangs cannot hide their locks. */
 async function recheckAccounts(checks: readonly AccountCheck[], paths: InstallPaths) {
   const active: [number, AccountCheck][] = []
+  const unlisted: [number, AccountCheck][] = []
   const checkEntries = async (isLocal: boolean) => {
     for (const [index, check] of checks.entries()) {
       if ((check.baseline?.isLocal === true) !== isLocal) continue
@@ -108,11 +126,28 @@ async function recheckAccounts(checks: readonly AccountCheck[], paths: InstallPa
       if (status === 'active') active.push([index, check])
       else writeMessage({ index, status })
     }
-    for (const [index, check] of active.splice(0))
-      writeMessage({ index, status: await checkAccountRules(check, paths) })
+    for (const [index, check] of active.splice(0)) {
+      const status = await checkAccountRules(check, paths)
+      if (status !== 'active' || check.user === 'root' || isListedAsReader(check.user, paths))
+        writeMessage({ index, status })
+      else unlisted.push([index, check])
+    }
   }
   await checkEntries(true)
   await checkEntries(false)
+  // Last, because the directory is asked for the groups of local accounts too.
+  for (const [index, { user }] of unlisted) writeMessage({ index, status: await checkGroups(user, paths) })
+}
+
+async function checkGroups(user: string, paths: InstallPaths): Promise<AccountStatus> {
+  if ((await lookUpRole(user, paths)) !== undefined) return 'active'
+  // The list of groups silently lacks those of a directory that does not answer.
+  return (await isDirectoryDown(user)) ? 'unknown' : 'no-role'
+}
+
+/** nscd hides an outage from the passwd lookup, but not from that of the shadow entry. */
+async function isDirectoryDown(user: string): Promise<boolean> {
+  return !isLocalAccount(user) && (await lookUpPasswordLock(user)) === 'unavailable'
 }
 
 /** Finds what PAM's `account` rules overlook: a locked password, and a deleted or replaced account. */
@@ -136,8 +171,8 @@ async function checkAccountRules(
   // A password that is due for a change is not a lock.
   if (status === PAM_STATUS.success || status === PAM_STATUS.newPasswordRequired) return 'active'
   if (status === PAM_STATUS.authInfoUnavailable) return 'unknown'
-  // Debian's rules turn every failure into a denial, and nscd hides an outage from the passwd lookup.
-  return !isLocalAccount(user) && (await lookUpPasswordLock(user)) === 'unavailable' ? 'unknown' : 'denied'
+  // Debian's rules turn every failure into a denial.
+  return (await isDirectoryDown(user)) ? 'unknown' : 'denied'
 }
 
 /** The C library would truncate a string at the first NUL. */

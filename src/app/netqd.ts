@@ -30,6 +30,7 @@ import { AuditAccessPolicy } from '../query/service/audit-access.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
 import { QueryLatencyRecorder } from '../query/service/latency-recorder.ts'
+import { admitLocalReaders } from '../query/service/local-readers.ts'
 import { createQueryRpcListener, type QueryListenerDeps } from '../query/service/rpc-handler.ts'
 import { QueryScheduler } from '../query/service/scheduler.ts'
 import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../query/service/token-authenticator.ts'
@@ -83,7 +84,8 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
     this.lastServer = standby.savedState
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
     shutdownHooks.add('connections to sites', () => this.sites.close())
-    const auditAccess = new AuditAccessPolicy(paths, await loadPeerAccountReader())
+    const accountOf = await loadPeerAccountReader()
+    const auditAccess = new AuditAccessPolicy(paths, accountOf)
     const shared = {
       requireQueryAccess: auditAccess.requireAccess.bind(auditAccess),
       show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
@@ -117,8 +119,8 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
     })
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
-    // Every local user may query; the client's name only serves fair queuing. The console runs as the service
-    // user and names the user that it acts for. All other clients are identified by their socket.
+    // The client's name only serves fair queuing. The console runs as the service user and names the user
+    // that it acts for. All other clients are identified by their socket.
     const localRest = createRestListener({
       ...shared,
       token: async (name, socket) => ({
@@ -127,7 +129,12 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
       }),
     })
     const local = routeByPath(createQueryRpcListener(shared), localRest)
-    const server = createServer(shared.latency.serve(access.anonymousReaders.serve(local)))
+    const server = createServer(
+      admitLocalReaders(
+        { paths, log, accountOf },
+        shared.latency.serve(access.anonymousReaders.serve(local)),
+      ),
+    )
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
     await standby.listen(server, () => listenOnPublicSocket(server, paths.netqdSocket))

@@ -14,9 +14,9 @@ import type { AuditActor } from '../definitions/audit-events.ts'
 import type { CallerResolver } from './caller-resolver.ts'
 
 /**
- * Enforces the role that each route declares, and records every change and every denial in the audit log.
+ * Enforces the role that each route declares, and records every change and its denial in the audit log.
  * Administrators are the clients of the admin socket, whose file mode the kernel enforces, and console users
- * with that role. Operators are known by their session, or by the groups of their process.
+ * with that role. Operators and readers are known by their session, or by the groups of their process.
  * @param adminServer serves the same routes as `api.server`, on the admin socket
  */
 export function authorizeRoutes(
@@ -36,11 +36,16 @@ export function authorizeRoutes(
   api.addHook('preHandler', async (request) => {
     const route = findDeclaration(request)
     const body: Record<string, unknown> = Object(request.body)
-    if (route?.role === 'anyone' || route?.isOpenRequest?.(body)) return
-    // Only an administrator learns that a path does not exist.
-    const command = route ? (route.auditName ?? route.path) : request.url
+    if (route?.role === 'public') return
     const { credentials, isAdmin = false } = peers.get(request.raw.socket) ?? {}
     const isService = credentials !== undefined && credentials.uid === callers.serviceUid
+    if (route?.role === 'reader' || route?.isReaderRequest?.(body)) {
+      // The console, a service, has checked its user's session.
+      if (!isAdmin && !isService) callers.requireLocalReader(request.raw.socket)
+      return
+    }
+    // Only an administrator learns that a path does not exist.
+    const command = route ? (route.auditName ?? route.path) : request.url
     if (isService && route?.role === 'service') return
     const isConsole = !isAdmin && isService && request.headers.authorization !== undefined
     const actor = isConsole

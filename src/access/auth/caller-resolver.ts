@@ -1,7 +1,14 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP, type Socket } from 'node:net'
+import { createReaderRefusal } from '../../base/http/reader-refusal.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { isOperator, OPERATOR_GROUP, readServiceAccount, readUserName } from '../../base/platform/accounts.ts'
+import {
+  isOperator,
+  isReader,
+  OPERATOR_GROUP,
+  readServiceAccount,
+  readUserName,
+} from '../../base/platform/accounts.ts'
 import type { Logger } from '../../base/platform/log.ts'
 import type { PeerCredentials } from '../../base/platform/native/ffi.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -81,6 +88,14 @@ export class CallerResolver {
     return isOperator(this.deps.groupsOf?.(socket) ?? [], this.deps.paths)
   }
 
+  /** Throws ApiError unless the process at the other end of an open Unix socket may read. */
+  requireLocalReader(socket: Socket): void {
+    const { paths, groupsOf } = this.deps
+    const peer = this.peerOf(socket)
+    if (!peer || !isReader(peer.uid, groupsOf?.(socket) ?? [], paths))
+      throw createReaderRefusal(peer?.uid, paths)
+  }
+
   /** Returns the provider's ID of the person, if a single sign-on session accompanies the request. */
   findSsoSubject(request: IncomingMessage): string | undefined {
     return this.deps.sessions.verify(readSession(request))?.sso?.subject
@@ -127,7 +142,8 @@ export class CallerResolver {
     if (sso) return (await sessions.isGrantCurrent(sso)) ? sso.role : undefined
     const granted = sessions.getGrantedRole(session)
     if (granted === 'reader') return granted
-    const current = await fetchAccountRole(user, paths)
+    // The monitor decides whether an account without a role has lost its groups, or only its directory.
+    const current = (await fetchAccountRole(user, paths)) ?? 'reader'
     return hasRole(current, granted) ? granted : current
   }
 }

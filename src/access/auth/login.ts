@@ -48,7 +48,8 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
       })
     const messages = step.messages.length > 0 ? { messages: step.messages } : {}
     if ('why' in step) {
-      recordFailure({ ...attempt, isKnownAccount: step.isKnownAccount }, 'login-failed')
+      const code = step.lacksGroup ? 'login-no-role' : 'login-failed'
+      recordFailure({ ...attempt, isKnownAccount: step.isKnownAccount }, code)
       return { ok: false, why: step.why, ...messages }
     }
     if ('prompt' in step) {

@@ -56,8 +56,8 @@ export class PamProcess<Response = PamLoginStep> {
   }
 }
 
-/** Returns the role that the account's groups currently give it. */
-export async function fetchAccountRole(account: string, paths: InstallPaths): Promise<UserRole> {
+/** Returns the role that the account's groups currently give it, if any. */
+export async function fetchAccountRole(account: string, paths: InstallPaths): Promise<UserRole | undefined> {
   return (await new PamProcess<AccountLookupResponse>({ account }, paths).receive()).role
 }
 

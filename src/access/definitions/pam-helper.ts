@@ -28,13 +28,14 @@ export interface AccountBaseline {
 /** A response to `login`, with PAM's new messages. Only a prompt is followed by another response. */
 export type PamLoginStep = { readonly messages: readonly LoginMessage[] } & (
   | { readonly prompt: LoginPrompt; readonly isKnownAccount: boolean }
-  | { readonly why: string; readonly isKnownAccount?: boolean }
+  | { readonly why: string; readonly isKnownAccount?: boolean; readonly lacksGroup?: true }
   | { readonly role: UserRole; readonly baseline: AccountBaseline }
 )
 
 /** The response to `account`. */
 export interface AccountLookupResponse {
-  readonly role: UserRole
+  /** Absent if the account is in none of netq's groups. */
+  readonly role?: UserRole | undefined
 }
 
 export interface AccountCheck {
@@ -44,8 +45,11 @@ export interface AccountCheck {
   readonly baseline?: AccountBaseline
 }
 
-/** `denied`: by PAM's `account` rules. `unknown`: the directory did not answer. */
-export type AccountStatus = 'active' | 'locked' | 'deleted' | 'denied' | 'unknown'
+/**
+ * `denied`: by PAM's `account` rules. `no-role`: it is in none of netq's groups. `unknown`: the directory did
+ * not answer.
+ */
+export type AccountStatus = 'active' | 'locked' | 'deleted' | 'denied' | 'no-role' | 'unknown'
 
 /** `recheck` has one response for each check, in any order. */
 export interface AccountCheckResponse {

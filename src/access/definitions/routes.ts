@@ -5,7 +5,7 @@ import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 
 const DAY_MS = 86_400_000
 
-export const showSecurityRoute = { path: '/v1/security/show', role: 'anyone' } satisfies AdminRoute
+export const showSecurityRoute = { path: '/v1/security/show', role: 'reader' } satisfies AdminRoute
 
 /** The client reads the files with its user's rights and sends their content. cts-auth is given no path. */
 export const addCertificateRoute = {
@@ -24,7 +24,7 @@ export const deleteCertificateRoute = {
   auditName: 'netq config ts del certificate',
 } satisfies AdminRoute
 
-export const showCertificateRoute = { path: '/v1/certificate/show', role: 'anyone' } satisfies AdminRoute
+export const showCertificateRoute = { path: '/v1/certificate/show', role: 'reader' } satisfies AdminRoute
 
 /** `hostname` may be a pattern. */
 export const decommissionRoute = {

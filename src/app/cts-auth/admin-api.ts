@@ -168,7 +168,7 @@ function registerSettingsRoutes(
   return { tokenUse, customChecks }
 }
 
-/** Opens the two admin API sockets: a read-only one for all users, and one for administrators. */
+/** Opens the two admin API sockets: one on which each route checks its caller, and one for administrators. */
 async function openSockets(
   api: FastifyInstance,
   callers: CallerResolver,

@@ -26,8 +26,11 @@ const RETRY_LATER_CODES: readonly string[] = [
 ] satisfies ErrorValue['code'][]
 
 /** Returns the exit status for a problem, or undefined if it follows from the HTTP status. */
-export const problemToExitStatus = ({ code }: ProblemDetails) =>
-  RETRY_LATER_CODES.includes(code) ? EXIT_STATUS.indeterminate : undefined
+export function problemToExitStatus({ code }: ProblemDetails): number | undefined {
+  // Status 1 would mean that a check has failed.
+  if (code === 'not-a-reader') return EXIT_STATUS.failed
+  return RETRY_LATER_CODES.includes(code) ? EXIT_STATUS.indeterminate : undefined
+}
 
 /** Converts an error to its HTTP response. An unexpected error keeps its own message. */
 export function errorToProblem(error: unknown): ProblemDetails {

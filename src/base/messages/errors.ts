@@ -207,6 +207,11 @@ const forbidden = {
   'audit-restricted': fixedMessage(
     'Only administrators may read the audit log. Run the command on a telemetry server as root or a member of the netq group, or request /api/v1/audit with an API token that has the scope audit.',
   ),
+  'not-a-reader': defineMessage(
+    { command: safeTextSchema },
+    (f) =>
+      `Reading requires root or membership in the netq-reader, netq-operator or netq group. To get access, have this run here, and then log in again: ${f.command}`,
+  ),
   'not-an-administrator': defineMessage(
     // `group` is another group that suffices.
     { command: safeTextSchema, group: safeNameSchema.optional() },

@@ -8,6 +8,10 @@ import type { InstallPaths } from './paths.ts'
 const ADMIN_GROUP = 'netq'
 /** Members of this group have the operator role. The server's package creates it. */
 export const OPERATOR_GROUP = 'netq-operator'
+/** Members of this group may query, and log in to the console. The packages create it. */
+export const READER_GROUP = 'netq-reader'
+/** Each role has the rights of a reader. */
+const READING_GROUPS = [READER_GROUP, OPERATOR_GROUP, ADMIN_GROUP]
 /** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
 export const SERVICE_USER = 'netqd'
 /** The user of Redis and Sentinel. Their group is that of the services, which read the store through it. */
@@ -20,6 +24,19 @@ export function isAdministrator(uid: number, groups: readonly number[], paths: I
 
 export const isOperator = (groups: readonly number[], paths: InstallPaths): boolean =>
   includesGroup(groups, OPERATOR_GROUP, paths)
+
+/** Returns true for root and for the members of any of netq's groups. */
+export function isReader(uid: number, groups: readonly number[], paths: InstallPaths): boolean {
+  return uid === 0 || READING_GROUPS.some((name) => includesGroup(groups, name, paths))
+}
+
+/** Returns true if the group file names the user in one of netq's groups. It needs no directory. */
+export function isListedAsReader(user: string, paths: InstallPaths): boolean {
+  return readLines(paths.groups).some((line) => {
+    const [name = '', , , members = ''] = line.split(':')
+    return READING_GROUPS.includes(name) && members.split(',').includes(user)
+  })
+}
 
 function includesGroup(groups: readonly number[], name: string, paths: InstallPaths): boolean {
   const [gid] = readAccountIds(name, paths.groups) ?? []
@@ -100,8 +117,12 @@ export function readOwner(user: string, group: string, paths: InstallPaths): Fil
 
 /** Falls back to `uid 1000` if the passwd file has no entry. */
 export function readUserName(uid: number, paths: InstallPaths): string {
+  return findUserName(uid, paths) ?? (uid === 0 ? 'root' : `uid ${uid}`)
+}
+
+export function findUserName(uid: number, paths: InstallPaths): string | undefined {
   const line = readLines(paths.users).find((entry) => entry.split(':')[2] === String(uid))
-  return line?.split(':')[0] ?? (uid === 0 ? 'root' : `uid ${uid}`)
+  return line?.split(':')[0]
 }
 
 /** Returns true if this machine's own passwd file has the account, as opposed to a directory. */

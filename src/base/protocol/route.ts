@@ -40,11 +40,12 @@ export interface RequestFlags {
 
 /**
  * Who may use a route of the admin API. An administrator may use all of them.
- * - `anyone`: every local user. These requests change nothing, and are not audited.
+ * - `public`: every local user. Only for the cluster's health, which port 9003 serves to anyone too.
+ * - `reader`: netq's groups and its own daemons. These requests change nothing, and are not audited.
  * - `operator`: the group netq-operator, and console users with that role.
  * - `service`: netq's own daemons, whose requests are not audited.
  */
-export type RouteRole = 'anyone' | 'service' | Exclude<UserRole, 'reader'>
+export type RouteRole = 'public' | 'service' | UserRole
 
 /** A route of cts-auth's admin API. access/auth/authorize.ts enforces and audits it. */
 export interface AdminRoute extends Route {
@@ -53,8 +54,8 @@ export interface AdminRoute extends Route {
   readonly auditName?: string
   /** For a route that serves several commands: the audit name that the unvalidated body selects. */
   selectAuditName?(body: Readonly<Record<string, unknown>>): string | undefined
-  /** For a route that serves several commands: true if the unvalidated body selects one for `anyone`. */
-  isOpenRequest?(body: Readonly<Record<string, unknown>>): boolean
+  /** For a route that serves several commands: true if the unvalidated body selects one for readers. */
+  isReaderRequest?(body: Readonly<Record<string, unknown>>): boolean
   /** It changes nothing, so only denials are audited. */
   readonly isReadOnly?: true
   /** It changes nothing if the body has `dryRun`. On any other route, that flag proves nothing. */

@@ -14,7 +14,7 @@ export const backUpRoute = {
   auditName: 'netq config ts backup',
 } satisfies AdminRoute
 
-export const showBackupsRoute = { path: '/v1/backups/show', role: 'anyone' } satisfies AdminRoute
+export const showBackupsRoute = { path: '/v1/backups/show', role: 'reader' } satisfies AdminRoute
 
 export const restoreDataRoute = {
   path: '/v1/restore',

@@ -109,28 +109,28 @@ export const joinPinsRoute = {
 /** With `address`, the details of one server. */
 export const showServersRoute = {
   path: '/v1/servers/show',
-  role: 'anyone',
+  role: 'public',
   schema: (z) => z.object({ address: z.string().optional() }).nullish(),
 } satisfies AdminRoute
 
-export const showServerConfigRoute = { path: '/v1/servers/config', role: 'anyone' } satisfies AdminRoute
+export const showServerConfigRoute = { path: '/v1/servers/config', role: 'reader' } satisfies AdminRoute
 
-export const checkClusterRoute = { path: '/v1/check', role: 'anyone' } satisfies AdminRoute
+export const checkClusterRoute = { path: '/v1/check', role: 'public' } satisfies AdminRoute
 
-export const failoverHistoryRoute = { path: '/v1/history', role: 'anyone' } satisfies AdminRoute
+export const failoverHistoryRoute = { path: '/v1/history', role: 'reader' } satisfies AdminRoute
 
-export const consoleOverviewRoute = { path: '/v1/console', role: 'anyone' } satisfies AdminRoute
+export const consoleOverviewRoute = { path: '/v1/console', role: 'reader' } satisfies AdminRoute
 
 /** Responds with CompletionNames. */
-export const completionNamesRoute = { path: '/v1/names', role: 'anyone' } satisfies AdminRoute
+export const completionNamesRoute = { path: '/v1/names', role: 'reader' } satisfies AdminRoute
 
 /** Lists the other members of the cluster. */
-export const otherServersRoute = { path: '/v1/others', role: 'anyone' } satisfies AdminRoute
+export const otherServersRoute = { path: '/v1/others', role: 'reader' } satisfies AdminRoute
 
 /** The state of the cluster, for the other daemons on this server. */
 export const clusterViewRoute = {
   path: '/v1/view',
-  role: 'anyone',
+  role: 'reader',
   schema: (z) =>
     z
       .object({

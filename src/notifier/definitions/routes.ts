@@ -3,10 +3,10 @@
 import type { AdminRoute } from '../../base/protocol/route.ts'
 import { describeTokenCaller } from '../../base/protocol/route.ts'
 
-export const showNotifierRoute = { path: '/v1/notifier/show', role: 'anyone' } satisfies AdminRoute
+export const showNotifierRoute = { path: '/v1/notifier/show', role: 'reader' } satisfies AdminRoute
 
 /** Responds with CompletionNames. */
-export const notifierNamesRoute = { path: '/v1/notifier/names', role: 'anyone' } satisfies AdminRoute
+export const notifierNamesRoute = { path: '/v1/notifier/names', role: 'reader' } satisfies AdminRoute
 
 /** Sends a test notification to an integration. */
 export const testNotifierRoute = {
@@ -20,7 +20,7 @@ export const testNotifierRoute = {
 /** Shows how an event would be routed. */
 export const explainRoutingRoute = {
   path: '/v1/notifier/explain',
-  role: 'anyone',
+  role: 'reader',
   schema(z) {
     const text = z.string().optional()
     const event = z.object({ hostname: text, type: text, severity: text, message: text })
@@ -34,7 +34,7 @@ export const notifierServiceRoute = {
   auditName: 'netq config ts start|stop|restart notifier',
   selectAuditName: ({ do: verb }) =>
     ['start', 'stop', 'restart'].includes(String(verb)) ? `netq config ts ${verb} notifier` : undefined,
-  isOpenRequest: (body) => body.do === 'status',
+  isReaderRequest: (body) => body.do === 'status',
   schema: (z) => z.object({ do: z.enum(['start', 'stop', 'status', 'restart']) }),
 } satisfies AdminRoute
 

@@ -46,7 +46,7 @@ export type QueryAuthorizer = (incoming: IncomingMessage, request: QueryRequest)
 /**
  * Serves POST /v1/show, and POST /v1/alive, which returns `{}`. It uses no framework, because fastify would
  * add 13 MB to the 76 MB of netqd on a node.
- * @param authorize omit on the unix socket, where every local user may query
+ * @param authorize omit on the unix socket, where `admitLocalReaders` has checked the client
  */
 export function createQueryRpcListener(
   deps: QueryListenerDeps,

@@ -13,4 +13,4 @@ export const deleteAuditSyslogRoute = {
   auditName: 'netq del audit-syslog',
 } satisfies AdminRoute
 
-export const showAuditSyslogRoute = { path: '/v1/audit-syslog/show', role: 'anyone' } satisfies AdminRoute
+export const showAuditSyslogRoute = { path: '/v1/audit-syslog/show', role: 'reader' } satisfies AdminRoute

@@ -16,4 +16,4 @@ export const deleteBlueprintRoute = {
   auditName: 'netq del blueprint',
 } satisfies AdminRoute
 
-export const showBlueprintRoute = { path: '/v1/blueprint/show', role: 'anyone' } satisfies AdminRoute
+export const showBlueprintRoute = { path: '/v1/blueprint/show', role: 'reader' } satisfies AdminRoute

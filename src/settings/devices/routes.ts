@@ -47,7 +47,7 @@ export const deleteCredentialRoute = {
   ...namedRequest,
 } satisfies AdminRoute
 
-export const showCredentialsRoute = { path: '/v1/credentials/show', role: 'anyone' } satisfies AdminRoute
+export const showCredentialsRoute = { path: '/v1/credentials/show', role: 'reader' } satisfies AdminRoute
 
 export const addDeviceRoute = {
   path: '/v1/devices/add',

@@ -96,6 +96,6 @@ export function defineRecordRoutes(
   return {
     add: { path: `/v1/${key}/add`, role, auditName: `netq add ${noun}`, ...namedRequest },
     delete: { path: `/v1/${key}/delete`, role, auditName: `netq del ${noun}`, ...namedRequest },
-    show: { path: `/v1/${key}/show`, role: 'anyone' },
+    show: { path: `/v1/${key}/show`, role: 'reader' },
   }
 }

@@ -65,7 +65,7 @@ export function defineScalarSetting<const V extends string, const Name extends s
       ? ({ code: invalidCode, facts: {} } as ErrorValue)
       : { code: 'bad-setting', facts: { setting: name, known: values } },
   }
-  const show: AdminRoute = { path: `/v1/${name}/show`, role: 'anyone' }
+  const show: AdminRoute = { path: `/v1/${name}/show`, role: 'reader' }
   return { ...declaration, redisFunction: `netq_${name.replaceAll('-', '_')}`, routes: { set, show } }
 }
 

@@ -16,4 +16,4 @@ export const deleteIntentRoute = {
   auditName: 'netq del intent',
 } satisfies AdminRoute
 
-export const showIntentRoute = { path: '/v1/intent/show', role: 'anyone' } satisfies AdminRoute
+export const showIntentRoute = { path: '/v1/intent/show', role: 'reader' } satisfies AdminRoute

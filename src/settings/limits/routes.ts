@@ -6,4 +6,4 @@ export const setLimitRoute = {
   auditName: 'netq set limit',
 } satisfies AdminRoute
 
-export const showLimitsRoute = { path: '/v1/limits/show', role: 'anyone' } satisfies AdminRoute
+export const showLimitsRoute = { path: '/v1/limits/show', role: 'reader' } satisfies AdminRoute

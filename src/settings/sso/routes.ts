@@ -13,4 +13,4 @@ export const deleteSsoRoute = {
   auditName: 'netq del sso',
 } satisfies AdminRoute
 
-export const showSsoRoute = { path: '/v1/sso/show', role: 'anyone' } satisfies AdminRoute
+export const showSsoRoute = { path: '/v1/sso/show', role: 'reader' } satisfies AdminRoute

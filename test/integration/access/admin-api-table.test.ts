@@ -1,9 +1,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
@@ -44,6 +44,7 @@ const CALLERS: readonly Caller[] = [
   { session: 'administrator' },
 ]
 const OTHER_UID = 54_321
+const READERS = 54_322
 /** cts-auth closes the connections of a process that opens more than 500 a second. */
 const PROBE_PAUSE_MS = 2 * CALLERS.length
 
@@ -81,6 +82,8 @@ beforeAll(async () => {
   })
   const identify = vi.spyOn(CallerResolver.prototype, 'identifyLocalActor')
   identify.mockReturnValue({ user: 'alice', source: 'local' })
+  mkdirSync(dirname(paths.groups), { recursive: true })
+  writeFileSync(paths.groups, `netq-reader:x:${READERS}:\n`)
   await daemon.start()
   await post(paths.ctsAdminSocket, '/v1/backup', '{}')
   resolver = identify.mock.contexts[0]
@@ -113,6 +116,7 @@ async function probe(path: string, body: string): Promise<string[]> {
   const names = new Set<string>()
   for (const { usesAdminSocket, isService, isOperator, session } of CALLERS) {
     resolver.peerOf = () => ({ uid: isService ? resolver.serviceUid : OTHER_UID, pid: 1 })
+    resolver.deps.groupsOf = () => [READERS]
     resolver.isLocalOperator = () => isOperator === true
     auditedActions = []
     const socket = usesAdminSocket ? paths.ctsAdminSocket : paths.ctsAuthSocket
@@ -138,6 +142,20 @@ it('a claimed dry run escapes the audit log only where the table says so', async
   const hasDryRun = new Set(rows.filter(([, body]) => body === dryRun).map(([path]) => path))
   for (const [path, body, ...expected] of rows)
     if (body === '{}' && !hasDryRun.has(path)) expect(await probe(path, dryRun), path).toEqual(expected)
+})
+
+it("a user in none of netq's groups reaches only the cluster's health", async () => {
+  resolver.peerOf = () => ({ uid: OTHER_UID, pid: 1 })
+  resolver.deps.groupsOf = () => [OTHER_UID]
+  resolver.isLocalOperator = () => false
+  const allowed: string[] = []
+  const variants = rows.filter(([, body]) => body !== '{}')
+  for (const [path, body] of [...servedPaths.map((served) => [served, '{}']), ...variants]) {
+    await delay(PROBE_PAUSE_MS)
+    const { status } = await post(paths.ctsAuthSocket, path, body)
+    if (status !== 403 && !allowed.includes(path)) allowed.push(path)
+  }
+  expect(allowed.sort()).toEqual(['/v1/check', '/v1/servers/show'])
 })
 
 it('every route of the table is served', () => {

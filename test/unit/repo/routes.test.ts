@@ -47,6 +47,6 @@ it.each([
 it('the admin API refuses to register a route without a declaration', () => {
   const server = fastify()
   requireDeclarations(server)
-  serveRoute(server, { path: '/v1/declared', role: 'anyone' }, () => ({}))
+  serveRoute(server, { path: '/v1/declared', role: 'reader' }, () => ({}))
   expect(() => server.post('/v1/other', () => ({}))).toThrow('has no declaration')
 })

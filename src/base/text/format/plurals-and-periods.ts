@@ -4,7 +4,7 @@ export function pluralize(count: number, singular: string, plural = `${singular}
 }
 
 /** A command at the end of a message gets no period, because it would be copied along with the command. */
-const TRAILING_COMMAND_PATTERN = /: (?:sudo )?(?:netq|systemctl|npm) (?!.*[.;] ).*$/
+const TRAILING_COMMAND_PATTERN = /: (?:sudo )?(?:netq|systemctl|npm|adduser|useradd|usermod) (?!.*[.;] ).*$/
 
 /** Appends a period, unless the text already ends with punctuation or with a command. */
 export function ensurePeriod(text: string): string {

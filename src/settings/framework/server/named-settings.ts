@@ -70,7 +70,7 @@ export function registerShowAndDeleteRoutes(
 export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<string, string[]>> {
   const store = await openLocalStore(deps).catch(() => undefined)
   const names: Record<string, string[]> = {}
-  for (const setting of LISTED_SETTINGS.filter(({ routes }) => routes.show.role === 'anyone')) {
+  for (const setting of LISTED_SETTINGS.filter(({ routes }) => routes.show.role === 'reader')) {
     const records = store ? await readNamedRecords(store, setting).catch(() => []) : []
     names[setting.key] = records.map(({ name }) => name)
   }
