@@ -28,7 +28,6 @@ export interface ConfigSection {
 }
 
 const MINUTE_MS = 60_000
-const DAY_MS = 86_400_000
 const REGEX = 'regular expression'
 
 const INTEGRATION_PROXY: KeyDescription = {
@@ -148,11 +147,16 @@ user-commands:
         fallback: ({ backup }) => backup.on,
         meaning: 'Whether this server backs up in any role, or only while it is the master.',
       },
-      keep: { fallback: ({ backup }) => backup.keep, meaning: 'The maximum number of backups to keep.' },
+      keep: {
+        fallback: 'none',
+        meaning:
+          'Keep this many of the newest backups, instead of [thinning them out](../operations/backup-restore.md#schedule-and-retention).',
+      },
       max_age: {
         type: 'duration',
-        fallback: ({ backup }) => `${backup.maxAgeMs / DAY_MS}d`,
-        meaning: 'The age at which a backup is deleted. The newest backup is always kept.',
+        fallback: 'none',
+        meaning:
+          'The age at which a backup is deleted. Without `keep`, the daily backups reach back that far instead of 30 days. The newest backup is always kept.',
       },
     },
     example: `

@@ -23,6 +23,8 @@ const STORE_RESERVE_FACTOR = 6
  * itself on a full disk.
  */
 const HISTORY_RESERVE_FRACTION = 0.1
+/** How long the backup of a replaced history database is kept at least, unless `max_age` is set. */
+const REPLACED_HISTORY_MAX_AGE_MS = 7 * 86_400_000
 const RETRY_PERIOD_MS = 60_000
 const FIRST_RETRY_MS = 1000
 
@@ -102,7 +104,7 @@ async function runBackups(
 
 async function runHistoryBackup(
   paths: InstallPaths,
-  { maxAgeMs }: BackupSettings,
+  { maxAgeMs = REPLACED_HISTORY_MAX_AGE_MS }: BackupSettings,
   log: Logger,
   recipients: readonly string[],
 ): Promise<void> {

@@ -62,9 +62,9 @@ export interface BackupSettings {
   readonly intervalMs: number
   /** Back up on every server, or only on the master. */
   readonly on: 'all' | 'master'
-  /** Maximum number of backups to retain. */
-  readonly keep: number
-  readonly maxAgeMs: number
+  /** Retain this many of the newest backups, instead of thinning them out. */
+  readonly keep: number | undefined
+  readonly maxAgeMs: number | undefined
 }
 
 /** The period of the cts-backup systemd timer. */
@@ -114,7 +114,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
     if (path !== paths.netqConfig) issues.push(...findMisplacedSections(parsed, paths.netqConfig))
   }
   if (issues.length > 0) throw new ConfigError(issues)
-  const { interval = '5m', on = 'all', keep = 48, max_age = '7d' } = backup
+  const { interval = '5m', on = 'all', keep, max_age } = backup
   return {
     agent: {
       servers: agent.servers?.map(normalizeServerAddress) ?? ['127.0.0.1'],
@@ -128,7 +128,12 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       rowsPerTable: agent.rows_per_table ?? 100_000,
     },
     stats: { retentionDays: parseDays(stats.retention ?? '30d') },
-    backup: { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! },
+    backup: {
+      intervalMs: parseDuration(interval)!,
+      on,
+      keep,
+      maxAgeMs: max_age === undefined ? undefined : parseDuration(max_age),
+    },
     userCommands,
     warnings: warnings.map(formatIssue),
   }

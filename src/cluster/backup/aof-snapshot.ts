@@ -10,6 +10,7 @@ import { isRewritingAfterSync } from '../../store/aof/flush.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import { addFormatLabel } from './format-label.ts'
 
 /** Redis may replace the files while they are being opened. */
 const MAX_OPEN_ATTEMPTS = 20
@@ -106,13 +107,14 @@ export class AofSnapshot {
   }
 
   /** Writes the snapshot compressed and atomically, readable only by its owner and group. */
-  async writeTo(path: string): Promise<void> {
+  async writeTo(path: string, storeFormat: string): Promise<void> {
     const tempPath = `${path}.new`
     try {
       // The fastest gzip level turns 98 MB into 40 MB. Compressing and loading dominate a run (7 s in total).
       await rm(tempPath, { force: true })
       const target = createWriteStream(tempPath, { flags: 'wx', mode: 0o640, flush: true })
-      await pipeline(() => this.chunks(), createGzip({ level: 1 }), target)
+      const label = (gzip: AsyncIterable<Buffer>) => addFormatLabel(gzip, storeFormat)
+      await pipeline(() => this.chunks(), createGzip({ level: 1 }), label, target)
       commitTempFile(tempPath, path)
     } catch (error) {
       await rm(tempPath, { force: true })

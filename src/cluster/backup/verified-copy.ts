@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { AofSnapshot } from './aof-snapshot.ts'
 import { encryptFile, readBackupRecipients } from './encryption.ts'
@@ -39,6 +40,8 @@ interface VerifiedCopy {
 export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedCopy> {
   const { paths, store, prefix, target } = request
   const before = await readStoreSummary(store, prefix)
+  // Read before the snapshot, so that a migration meanwhile cannot give old data the new label.
+  const format = await store.hget(buildStoreKeys(prefix).cluster, 'format')
   const tempRedis = TempRedis.create(paths)
   let aof: AofSnapshot | undefined
   try {
@@ -51,7 +54,7 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
     const plainPath = isEncrypted ? join(tempRedis.directory, 'backup.gz') : target
     const directories = [tempRedis.directory, dirname(target), ...(isEncrypted ? [tempRedis.directory] : [])]
     await request.reserveSpace(directories.map((directory) => ({ directory, bytes })))
-    await aof.writeTo(plainPath)
+    await aof.writeTo(plainPath, format ?? STORE_FORMAT_VERSION)
     const method = await verify(store, plainPath, tempRedis, before, aof.baseBytes)
     if (isEncrypted) await encryptFile(plainPath, target, recipients)
     return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method, isEncrypted }

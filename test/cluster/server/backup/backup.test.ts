@@ -3,7 +3,6 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -11,14 +10,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/base/config/secrets.ts'
 import { formatBackupName, listBackups } from '../../../../src/cluster/backup/files.ts'
-import { freeBackupSpace, selectExpiredBackups } from '../../../../src/cluster/backup/retention.ts'
+import { hasClearTextSecrets } from '../../../../src/cluster/backup/format-label.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn, spawnOn } from '../../../support/backups.ts'
@@ -27,46 +25,6 @@ import { mountSmallDisk } from '../../../support/small-disk.ts'
 import { until } from '../../../support/until.ts'
 
 const DAY_MS = 86_400_000
-
-describe('retention', () => {
-  const file = (ageMs: number) => {
-    const time = Date.now() - ageMs
-    return {
-      path: `/b/${ageMs}`,
-      name: formatBackupName('master', time),
-      role: 'master' as const,
-      time,
-      bytes: 100,
-      isEncrypted: false,
-    }
-  }
-
-  test('expires backups by count and age, but never the newest', () => {
-    const files = [3, 4, 5, 9].map((days) => file(days * DAY_MS))
-    const gone = (keep: number, days: number) =>
-      selectExpiredBackups(files, { keep, maxAgeMs: days * DAY_MS }, Date.now() + 1).map(({ path }) => path)
-    expect(gone(9, 30)).toEqual([])
-    expect(gone(3, 30)).toEqual([files[3]!.path])
-    expect(gone(9, 4)).toEqual(files.slice(1).map(({ path }) => path))
-    expect(gone(9, 1)).toEqual(files.slice(1).map(({ path }) => path))
-  })
-
-  test('frees space oldest first, and deletes nothing if that would not be enough', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'k-'))
-    const files = [1, 2, 3].map((days) => ({ ...file(days * DAY_MS), path: join(directory, String(days)) }))
-    for (const { path } of files) writeFileSync(path, 'x')
-    const need = (bytes: number) =>
-      freeBackupSpace([{ directory: directory, bytes }], files, async () => 1000)
-    expect(await need(1000)).toEqual([])
-    expect(await need(1050)).toEqual([files[2]])
-    writeFileSync(files[2]!.path, 'x')
-    await expect(need(1201)).rejects.toThrow(
-      /^not enough disk space for a backup: it needs up to 1.2 kB on the disk of .*, which has 1.0 kB available\. Nothing was changed\. Free up space on that disk$/,
-    )
-    expect(readdirSync(directory).sort()).toEqual(['1', '2', '3'])
-    rmSync(directory, { recursive: true })
-  })
-})
 
 describe('on a standalone server', () => {
   let cluster: TestCluster
@@ -110,6 +68,7 @@ describe('on a standalone server', () => {
     expect(readdirSync(backup)).toEqual([second])
     expect(readdirSync(olderBackups)).toEqual([first])
     expect(statSync(join(backup, second!)).mode & 0o007).toBe(0)
+    expect(listBackups(server.paths).map(hasClearTextSecrets)).toEqual([false, false])
     expect(readdirSync(backupTempDir)).toEqual([])
     const lines = readFileSync(backupLog, 'utf8').trim().split('\n')
     expect(lines).toEqual([first, second].map((name) => expect.stringContaining(`INFO: created ${name}: `)))

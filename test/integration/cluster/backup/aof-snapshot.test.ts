@@ -17,6 +17,6 @@ test('a snapshot waits for the rewrite that follows a full sync, instead of copy
   const [, directory] = (await admin.config('GET', 'dir')) as string[]
   const snapshot = await AofSnapshot.openWhenFlushed(admin, directory!)
   const path = join(createTempDir(), 'copy.gz')
-  await snapshot.writeTo(path).finally(() => snapshot.close())
+  await snapshot.writeTo(path, '2').finally(() => snapshot.close())
   expect(gunzipSync(readFileSync(path)).includes('synced-key')).toBe(true)
 })

@@ -42,7 +42,7 @@ async function readIssues(): Promise<readonly string[]> {
 const others = {
   warnings: [],
   stats: { retentionDays: 30 },
-  backup: { intervalMs: 300_000, on: 'all', keep: 48, maxAgeMs: 7 * 24 * 3_600_000 },
+  backup: { intervalMs: 300_000, on: 'all', keep: undefined, maxAgeMs: undefined },
   userCommands: [],
 }
 
