@@ -99,6 +99,14 @@ export function expandServices(name: Package, text: string): string {
   return text.replace(/@([a-z-]+)@/g, (placeholder, list) => lists[list] ?? placeholder)
 }
 
+/** The upgrade check runs before any file of the package is unpacked, so the script contains its bundle. */
+export function readMaintainerScript(root: string, name: Package, script: string): string {
+  const read = (path: string) => readFileSync(join(root, path), 'utf8')
+  return expandServices(name, read(`packaging/${name}/${script}`)).replace('#UPGRADE-CHECK#\n', () =>
+    read('packaging/upgrade-check.sh').replace('@program@\n', () => read('dist/netq-upgrade-check.js')),
+  )
+}
+
 /** Writes a package's files, except for DEBIAN/, into a staging directory. */
 export function stagePackage(name: Package, staging: string, build: Build): void {
   const { root, cpu, cache } = build

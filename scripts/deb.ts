@@ -24,9 +24,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import {
-  expandServices,
   type Package,
   packages,
+  readMaintainerScript,
   stageDownloads,
   stagePackage,
   toDebianVersion,
@@ -175,7 +175,7 @@ function writeControl(name: Package | 'netq-downloads', { version, arch, staging
   writeFileSync(join(folder, 'md5sums'), sums.join(''))
   for (const script of ['preinst', 'postinst', 'prerm', 'postrm']) {
     if (name === 'netq-downloads' || !existsSync(join(source, script))) continue
-    writeFileSync(join(folder, script), expandServices(name, readFileSync(join(source, script), 'utf8')))
+    writeFileSync(join(folder, script), readMaintainerScript(root, name, script))
     chmodSync(join(folder, script), 0o755)
   }
 }

@@ -38,7 +38,11 @@ export async function installServer(root, buildPackages) {
     `netq-ts_${version}_${arch}`,
     `netq-downloads_${version}_all`,
   ]
-  install(['--reinstall', ...names.map((name) => join(root, 'dist/deb', `${name}.deb`))])
+  const files = names.map((name) => join(root, 'dist/deb', `${name}.deb`))
+  // The packages would refuse too, but apt-get would still upgrade netq-downloads.
+  if (!runAsRoot('sh', '-c', 'dpkg-deb --info "$0" preinst | sh -s check', files[0] ?? ''))
+    throw new SetupError('The upgrade was refused; see above. Nothing was installed.')
+  install(['--reinstall', ...files])
   // The installing user already has root, and needs the group to log in to the console.
   const user = process.env.SUDO_USER ?? userInfo().username
   if (user !== 'root') runAsRoot('adduser', user, 'netq')

@@ -34,6 +34,7 @@ import {
 import { findSilentServices } from './container/socket-probes.ts'
 import { linkHostDaemons, linkStateDirectories, prepareVolume, VOLUME_DIR } from './container/state-volume.ts'
 import { applyTmpfiles } from './container/tmpfiles.ts'
+import { requireSafeUpgrade } from './container/upgrade-guard.ts'
 
 const POLL_INTERVAL_MS = 500
 const HEALTH_INTERVAL_MS = 2000
@@ -105,6 +106,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
   private async startServices(): Promise<void> {
     const { paths, log, role } = this.deps
     const settings = parseContainerSettings(role, process.env)
+    if (role === 'server') await requireSafeUpgrade(paths)
     this.prepareFiles()
     if (role === 'agent') pinServers(settings, paths, join(OWN_STATE_DIR, 'pins'))
     if (role === 'agent') await configureAgent(settings, join(OWN_STATE_DIR, 'agent-settings'))

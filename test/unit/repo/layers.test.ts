@@ -29,7 +29,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'cli/mcp': [...PURE, 'cli', 'base/grammar', 'base/platform'],
   cli: [...PURE, 'settings/cli', ...under('base', 'grammar', 'http', 'config', 'platform')],
   'settings/cli': [...PURE, 'cli', ...under('base', 'grammar', 'config', 'platform')],
-  'app/container': [...PURE, ...under('base', 'http', 'config', 'platform')],
+  'app/container': [...PURE, 'cluster/upgrade', ...under('base', 'http', 'config', 'platform')],
 
   api: [
     ...DAEMON,
@@ -50,6 +50,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'cluster/redis': DAEMON,
   'cluster/backup': DAEMON,
   'cluster/health': [...PURE, 'store', 'base/http', 'base/platform'],
+  'cluster/upgrade': [...PURE, 'store', 'base/http', 'base/platform'],
   'cluster/probes': [...PURE, 'store'],
   'cluster/pollers': [...PURE, 'store', 'base/platform'],
   'cluster/hosts': [...PURE, 'network/graph', 'network/expectations', 'store'],

@@ -22,6 +22,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['*'],
   },
   'src/query/changes/causes/chain.ts': { why: "FRR's configuration", literals: ['*'] },
+  'src/app/container/upgrade-guard.ts': { why: "Redis's configuration", literals: ['/^port [1-9]/m'] },
+  'src/cluster/upgrade/clients.ts': { why: 'audit entries of earlier releases', literals: ['console login'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },
   'src/query/service/token-authenticator.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
