@@ -9,4 +9,5 @@ netq_administrators: []
 netq_operators: []
 netq_update_cache: true
 netq_backup_before_upgrade: true
+netq_stopped_upgrade: false
 netq_timeout_seconds: 300

@@ -11,12 +11,7 @@
       failed_when: false
 
     - name: Copy the packages
-      ansible.builtin.copy:
-        src: "{{ netq_package_dir }}/{{ item }}"
-        dest: /var/cache/netq-install/
-        mode: "0644"
-        directory_mode: "0755"
-      loop: "{{ netq_files }}"
+      ansible.builtin.import_tasks: copy.yml
 
     - name: Finish an interrupted run of dpkg
       ansible.builtin.command: dpkg --configure --pending --force-confold

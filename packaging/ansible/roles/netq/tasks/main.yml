@@ -10,8 +10,13 @@
       ansible.builtin.import_tasks: install.yml
       when: not netq_is_installed
 
-    - name: Upgrade the servers
+    - name: Upgrade the servers while they run
       ansible.builtin.import_tasks: upgrade.yml
+      when: not netq_stopped_upgrade | bool
+
+    - name: Upgrade the servers while they are stopped
+      ansible.builtin.import_tasks: upgrade-stopped.yml
+      when: netq_stopped_upgrade | bool and netq_is_installed and not netq_is_current
 
     - name: Form the cluster
       ansible.builtin.import_tasks: cluster.yml
