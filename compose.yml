@@ -21,10 +21,10 @@ services:
       # A cluster needs the address of this host.
       NETQ_ADDRESS: ${NETQ_ADDRESS:-}
       NETQ_BIND_ADDRESS: 0.0.0.0
-    # Docker publishes these past the host's firewall, and any host can enroll until you run `netq setup`.
+    # Docker publishes these past the host's firewall.
     ports:
-      - "6379-6380:6379-6380"
-      - "26379-26380:26379-26380"
+      - "6379:6379"
+      - "26379:26379"
       - "9000-9003:9000-9003"
       - "9443:9443"
       - "9162:9162/udp"

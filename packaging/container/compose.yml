@@ -16,8 +16,8 @@ services:
       NETQ_TIMER_SECONDS: ${NETQ_TIMER_SECONDS:-}
     # Each port must be published under its own number.
     ports:
-      - "6379-6380:6379-6380"
-      - "26379-26380:26379-26380"
+      - "6379:6379"
+      - "26379:26379"
       - "9000-9003:9000-9003"
       - "9443:9443"
       - "9162:9162/udp"
