@@ -322,7 +322,7 @@ const conflicts = {
   'data-still-needed': defineMessage(
     { absent: textListSchema },
     (f) =>
-      `This server may have the only copy of acknowledged changes, because no majority of the members reports on port 9003 that it accepts writes${f.absent.length > 0 ? ` (no response from ${f.absent.join(', ')})` : ''}. Nothing was changed. Give this server its former address. Otherwise, start the other members, fix what netq config ts check reports there, and allow that port from this server`,
+      `This server may have the only copy of acknowledged changes, because no majority of the members reports that it accepts writes${f.absent.length > 0 ? ` (no response from ${f.absent.join(', ')})` : ''}. Nothing was changed. Give this server its former address. Otherwise, start the other members, fix what netq config ts check reports there, and allow port 9001 from this server`,
   ),
   'alert-pending': defineMessage(
     { id: safeNameSchema },

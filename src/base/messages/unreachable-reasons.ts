@@ -20,10 +20,10 @@ export const unreachableReasons = defineCatalog({
     (f) =>
       `the certificate of ${f.server} has changed (expected ${f.pinned}, got ${f.shown}). If that server was reinstalled, verify the fingerprint on it (netq config ts show server ${f.server}), then run on another server: netq config ts trust server ${f.server} fingerprint ${shortenFingerprint(f.shown)}`,
   ),
-  'member-identity': defineMessage(
-    { server: safeNameSchema, member: optionalField(safeNameSchema) },
-    (f) =>
-      `${f.server} has the identity of ${f.member ? `the cluster member ${f.member}` : 'a cluster member'}: it is a clone of that server, or its address has changed. It takes no part in the cluster. To bring it in, run netq config ts renew identity on ${f.server}, then add it as a new server`,
+  'member-identity': defineMessage({ server: safeNameSchema, member: optionalField(safeNameSchema) }, (f) =>
+    f.member === f.server
+      ? `another process already answers at ${f.server} with this server's identity, so this server is a clone. It takes no part in the cluster. To bring it in, give it its own NETQ_ADDRESS, restart it, and run netq config ts renew identity on it. If it replaces that process, stop that one and restart this server`
+      : `${f.server} has the identity of ${f.member ? `the cluster member ${f.member}` : 'a cluster member'}: it is a clone of that server, or its address has changed. It takes no part in the cluster. To bring it in, run netq config ts renew identity on ${f.server}, then add it as a new server`,
   ),
   'not-a-member': defineMessage(
     { server: safeNameSchema, order: nameListSchema },
@@ -36,6 +36,10 @@ export const unreachableReasons = defineCatalog({
   ),
   'not-told': serverMessage(
     (f) => `its server list does not include ${f.server} yet; run netq config ts add server there too`,
+  ),
+  'needs-join-line': serverMessage(
+    (f) =>
+      `a join line is pending for ${f.server}, which therefore joins only with that line. To admit it without the line, read its fingerprint there (netq config ts show server ${f.server}), then run on the server that printed the line: netq config ts trust server ${f.server} fingerprint <fingerprint>`,
   ),
   'not-called-back': serverMessage(
     (f) =>

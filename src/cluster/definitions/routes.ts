@@ -94,7 +94,10 @@ export const joinTokenRoute = {
     }),
 } satisfies AdminRoute
 
-/** packaging/netq-downloads/join.sh gives the joining server the members' fingerprints. */
+/**
+ * packaging/netq-downloads/join.sh gives the joining server the members' fingerprints. `invited` are the
+ * other listed servers, which have not presented their tokens yet.
+ */
 export const joinPinsRoute = {
   path: '/v1/setup/pins',
   role: 'administrator',
@@ -102,7 +105,10 @@ export const joinPinsRoute = {
   schema(z) {
     const server = z.union([z.ipv4(), z.ipv6()], 'Invalid IP address')
     const fingerprint = z.string().regex(FINGERPRINT_PATTERN)
-    return z.object({ pins: z.array(z.object({ server, fingerprint })).max(2) })
+    return z.object({
+      pins: z.array(z.object({ server, fingerprint })).max(2),
+      invited: z.array(server).max(2).default([]),
+    })
   },
 } satisfies AdminRoute
 
