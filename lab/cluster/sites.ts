@@ -66,7 +66,7 @@ export async function addSite(
 ): Promise<string> {
   let output = ''
   await until(`site ${name} is added`, async () => {
-    const words = ['add', 'site', name, 'server', other.addresses.join(',')]
+    const words = ['add', 'site', name, 'server', other.addresses.join(','), 'yes']
     output = await expectSuccess(runWithSecret(home, token, ...words))
     return true
   })

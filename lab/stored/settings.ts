@@ -108,7 +108,10 @@ export async function applyLastSettings(server: ReleaseServer, site: ReleaseServ
   await site.start()
   const token = await addToken(site, 'api-token london scope show,check,history')
   await until('the site accepts queries', async () => {
-    await server.run(`add site paris server ${site.address}`, `${token}\n`)
+    const [, fingerprint] = /^Fingerprint:? +(\S+)/m.exec(
+      await site.run(`config ts show server ${site.address}`),
+    )!
+    await server.run(`add site paris server ${site.address} fingerprint ${fingerprint}`, `${token}\n`)
     return true
   })
   await site.stop()

@@ -1,5 +1,6 @@
 import { engineConflictSchema, formatEngineConflict } from '../../cluster/definitions/engine.ts'
 import { deviceSteps } from '../../settings/devices/progress-steps.ts'
+import { siteSteps } from '../../settings/sites/progress-steps.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { joinWithAnd } from '../text/format/short-list.ts'
@@ -594,6 +595,7 @@ export const progressSteps = defineCatalog({
   ),
 
   ...deviceSteps,
+  ...siteSteps,
   ...restoreSteps,
 })
 

@@ -46,6 +46,8 @@ export type CliCommand = CommandHelp &
         readonly mutates?: boolean
         /** Without `yes`, the daemon only prints its plan. The CLI prompts and then sends `yes`. */
         readonly needsConfirmation?: boolean
+        /** Without `yes`, the daemon stops at the fingerprints of new peers, if it meets any. */
+        readonly confirmsFingerprints?: true
         /** Reads a file of the user. Not offered in the console, where it would read the server's files. */
         readonly readsFile?: true
         /** The optional part of `usage` that reads a file of the user. The console offers the rest. */
@@ -82,7 +84,7 @@ interface AdminCommandSpec
 /** Declares cts-auth commands by their usage lines, without the `json` option that they all share. */
 export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 
-/** All but the `show` commands mutate by default. Those that accept `yes` need confirmation. */
+/** All but the `show` commands mutate by default. Those that accept `yes` ask for confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
   return Object.entries(specs).map(([usage, { route, body, displayUsage, ...spec }]) => ({
     mutates: !/^(config ts )?show /.test(usage),
@@ -90,7 +92,7 @@ export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
     usage: `${usage} [json]`,
     ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),
     handledBy: 'cts-auth',
-    needsConfirmation: usage.includes('[yes'),
+    needsConfirmation: usage.includes('[yes') && !spec.confirmsFingerprints,
     request: (args) => ({ path: route.path, body: { yes: args.yes, ...body?.(args), json: args.json } }),
   }))
 }

@@ -25,7 +25,9 @@ import { TruncatedResponseError } from './unix-http-client.ts'
 class OutputDeduper {
   private readonly io: CommandIo
   private readonly decoder = new TextDecoder()
-  private readonly lines: string[] = []
+  /** All lines so far, with their terminators. */
+  readonly printed: string[] = []
+  private lines: string[] = []
   private partialLine = ''
 
   constructor(io: CommandIo) {
@@ -34,17 +36,23 @@ class OutputDeduper {
 
   /** Prints and records the first response. */
   readonly record: CommandIo['out'] = async (text, isPartial) => {
-    this.lines.push(...this.takeLines(text, isPartial))
+    this.printed.push(...this.takeLines(text, isPartial))
     await this.io.out(text, isPartial)
   }
 
-  /** Prints the second response, skipping each recorded line once. */
+  /** Call it before each further response. */
+  rewind(): void {
+    this.lines = [...this.printed]
+  }
+
+  /** Prints a further response, skipping each recorded line once. */
   readonly printUnseen: CommandIo['out'] = async (text, isPartial = false) => {
     const unseen = this.takeLines(text, isPartial).filter((line) => {
       const index = this.lines.indexOf(line)
       if (index >= 0) this.lines.splice(index, 1)
       return index < 0
     })
+    this.printed.push(...unseen)
     await this.io.out(unseen.join(''), isPartial)
   }
 
@@ -128,7 +136,8 @@ export async function runRemoteCommand(
   context: CommandContext,
 ): Promise<number> {
   if (command.messages && !args.json) return sendWithOwnMessages(command, args, context)
-  if (!command.needsConfirmation || args.yes) return sendCommand(command, args, context)
+  if (!(command.needsConfirmation || command.confirmsFingerprints) || args.yes)
+    return sendCommand(command, args, context)
   const { io } = context
   if (args.json) {
     // JSON callers are never prompted: they either pass `yes` or receive the plan.
@@ -139,13 +148,27 @@ export async function runRemoteCommand(
   }
   const deduper = new OutputDeduper(io)
   const withOutput = (out: CommandIo['out']) => ({ ...context, io: { ...io, out } })
-  const status = await sendCommand(command, args, withOutput(deduper.record))
-  if (status !== EXIT_NEEDS_CONFIRMATION) return status
-  const confirmed = await io.confirm('Continue?')
-  if (confirmed) return sendCommand(command, { ...args, yes: true }, withOutput(deduper.printUnseen))
-  if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
-  await io.err('Nothing was changed.\n')
-  return EXIT_STATUS.negative
+  let status = await sendCommand(command, args, withOutput(deduper.record))
+  // A device behind a new jump host takes a second question.
+  while (status === EXIT_NEEDS_CONFIRMATION) {
+    const confirmed = await io.confirm('Continue?')
+    if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
+    if (!confirmed) return io.err('Nothing was changed.\n').then(() => EXIT_STATUS.negative)
+    deduper.rewind()
+    const confirmation = toConfirmation(command, deduper.printed)
+    status = await sendCommand(confirmation, args, withOutput(deduper.printUnseen))
+  }
+  return status
+}
+
+/** Returns the command as it is sent after a prompt. Fingerprints count only as far as they were shown. */
+function toConfirmation(command: RemoteCommand, printed: readonly string[]): RemoteCommand {
+  const request = (args: QueryArguments) => {
+    if (!command.confirmsFingerprints) return command.request({ ...args, yes: true })
+    const { path, body } = command.request(args)
+    return { path, body: { ...body, shown: printed.map((line) => line.trimEnd()) } }
+  }
+  return { ...command, request }
 }
 
 const selectSentence = (

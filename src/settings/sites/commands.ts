@@ -8,7 +8,7 @@ const KNOWN_NAME_HELP = { description: 'site name', completeFrom: 'sites' } as c
 const ACCESS_HELP = {
   'site-servers': "the IP addresses of the site's telemetry servers, separated by commas",
   fingerprints:
-    'their fingerprints, separated by commas, as netq config ts show server <ip> prints them there',
+    'their fingerprints, separated by commas, as netq config ts show server <ip> prints them there (default: netq shows them, and asks)',
 }
 
 const toList = (value: unknown) => (typeof value === 'string' ? value.split(',') : undefined)
@@ -16,6 +16,7 @@ const toList = (value: unknown) => (typeof value === 'string' ? value.split(',')
 /** A token on a command line would be visible in the process list and the shell's history. */
 const withToken = {
   readsFile: true as const,
+  confirmsFingerprints: true as const,
   async readInput({ name }: QueryArguments, io: CommandIo) {
     const [token = ''] = (await io.readSecrets?.([`API token of site ${name}: `])) ?? []
     return { token: token.trim() }
@@ -30,7 +31,7 @@ const withToken = {
 
 /** Commands for the other clusters that `--site` can query. */
 export const siteCommands: AdminCommandSpecs = {
-  'add site <name> server <site-servers> [fingerprint <fingerprints>]': {
+  'add site <name> server <site-servers> [fingerprint <fingerprints>] [yes]': {
     summary: 'Add another cluster for queries with --site. Its API token is read from standard input',
     values: { name: NAME_HELP, ...ACCESS_HELP },
     examples: ['netq add site paris server 10.2.0.5,10.2.0.6,10.2.0.7'],
@@ -44,7 +45,7 @@ export const siteCommands: AdminCommandSpecs = {
     route: siteRoutes.add,
     body: ({ name }) => ({ name, local: true }),
   },
-  'set site <name> [server <site-servers>] [fingerprint <fingerprints>]': {
+  'set site <name> [server <site-servers>] [fingerprint <fingerprints>] [yes]': {
     summary: "Replace a site's API token, which is read from standard input, and optionally its servers",
     values: { name: KNOWN_NAME_HELP, ...ACCESS_HELP },
     examples: ['netq set site paris server 10.2.0.5,10.2.0.6,10.2.0.8'],

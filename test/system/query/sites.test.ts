@@ -96,7 +96,7 @@ test('a site is added only with its own fingerprints and a token that it accepts
   const add = `add site oslo server ${oslo.addresses}`
   const refusals = [
     [`${add} fingerprint ${parisPins}`, tokens.oslo, 'the token was not sent'],
-    [add, tokens.paris, 'did not accept the token'],
+    [`${add} yes`, tokens.paris, 'did not accept the token'],
     [add, '', 'It needs an API token'],
     [`${add} token ${tokens.oslo}`, '', 'never from the command line'],
     [`add site all server ${oslo.addresses}`, tokens.oslo, 'other than all and local'],
@@ -110,6 +110,10 @@ test('a site is added only with its own fingerprints and a token that it accepts
     expect(err).toContain('Nothing was changed')
     expect(err).not.toContain('netq_')
   }
+  // Oslo would reject this token, if it got it.
+  const unconfirmed = await configure(add, tokens.paris)
+  expect(unconfirmed).toMatchObject({ status: 1, err: expect.stringContaining('again with `yes`') })
+  for (const pin of osloPins) expect(unconfirmed.out).toContain(`presents the fingerprint ${pin}`)
   await expectSuccess(configure(`${add} fingerprint ${osloPins}`, tokens.oslo))
 
   const listing = await waitFor('show site', 0, /\nlondon +this cluster.*\noslo .*\nparis /, 'ts02')

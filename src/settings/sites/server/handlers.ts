@@ -1,14 +1,20 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { findServerListProblem } from '../../../base/config/server-list-validation.ts'
 import { type RouteRequest, serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
+import type { Logger } from '../../../base/platform/log.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { RouteInput } from '../../../base/protocol/route.ts'
 import { API_TOKEN_PATTERN } from '../../../base/text/net/api-token.ts'
 import { parseFingerprintPrefix } from '../../../base/text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../base/text/net/ip.ts'
 import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'
+import { createTrustCheck } from '../../../cluster/api/core/first-contact.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
+import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
+import { type StreamingCommand, streamSteps } from '../../../cluster/api/core/stream-steps.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
@@ -19,16 +25,25 @@ import {
 } from '../../framework/server/named-settings.ts'
 import { addRecord, replaceRecord } from '../../framework/server/records.ts'
 import { siteRoutes } from '../routes.ts'
-import { type Site, type SiteAccess, siteSetting } from '../schema.ts'
+import { type Site, type SiteAccess, type SiteServer, siteSetting } from '../schema.ts'
 import { ALL_SITES, LOCAL_SITE, SITE_NAME_PATTERN } from '../site-query.ts'
 import { createSiteError, pinServers, requireAcceptedToken } from './verification.ts'
 
 type SiteRequest = RouteInput<typeof siteRoutes.set>
+type SiteCall = RouteRequest<typeof siteRoutes.set>
 
 /** Registers the routes of `netq add|set|show|del site`. */
-export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+export function registerSiteRoutes(
+  server: FastifyInstance,
+  deps: SettingsDeps & { readonly log: Logger },
+): void {
   registerShowAndDeleteRoutes(server, deps, siteSetting)
-  const prepare = async (request: RouteRequest<typeof siteRoutes.set>) => {
+  const askForTrust = (request: SiteCall, reply: FastifyReply, presented: readonly ProgressStep[]) => {
+    const run: StreamingCommand = async (emit) =>
+      emitFinalSteps(emit, EXIT_NEEDS_CONFIRMATION, ...presented, progressSteps.create('site-unconfirmed'))
+    return streamSteps(deps.log, reply, run, request.body)
+  }
+  const prepare = async (request: SiteCall) => {
     const base = buildNamedRecord(deps, request.raw, requireSettingName(request.body))
     if (!SITE_NAME_PATTERN.test(base.name) || [ALL_SITES, LOCAL_SITE].includes(base.name))
       throw createSiteError(
@@ -48,7 +63,8 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
       await editSection(deps, (context) => addRecord(context, siteSetting, base))
       return replyWithCommandResults(reply, request.body, commandResults.create('site-named', { name }))
     }
-    const access = await verifyAccess(deps, body, sites, undefined)
+    const access = await verifyAccess(deps, request, sites, undefined)
+    if (Array.isArray(access)) return askForTrust(request, reply, access)
     await editSection(deps, (context) => addRecord<Site>(context, siteSetting, { ...base, access }))
     return replyWithCommandResults(reply, request.body, ...describeSaved(name, access, body, undefined))
   })
@@ -58,7 +74,8 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
     if (!previous) throw new ApiError(apiErrors.create('no-site', { name }))
     if (!previous.access) throw createSiteError(`${name} is this cluster, which needs no servers or token`)
     const others = sites.filter((site) => site !== previous)
-    const access = await verifyAccess(deps, body, others, previous.access)
+    const access = await verifyAccess(deps, request, others, previous.access)
+    if (Array.isArray(access)) return askForTrust(request, reply, access)
     const site: Site = { ...base, access }
     // No retry: the operator has not seen the servers that the other command pinned.
     if (!(await editSection(deps, (context) => replaceRecord(context, siteSetting, site, previous))))
@@ -69,13 +86,14 @@ export function registerSiteRoutes(server: FastifyInstance, deps: SettingsDeps):
 
 /**
  * The request must bring a token, so that the stored one can never be sent to a server that was added later.
+ * @returns the access, or the fingerprints that need a confirmation before the token is sent
  */
 async function verifyAccess(
   deps: SettingsDeps,
-  request: SiteRequest,
+  { input: request, body }: SiteCall,
   others: readonly Site[],
   previous: SiteAccess | undefined,
-): Promise<SiteAccess> {
+): Promise<SiteAccess | ProgressStep[]> {
   const { addresses = previous?.servers.map(({ address }) => address) ?? [], token = '' } = request
   // The problems do not quote a word that may be the token.
   if (addresses.some((address) => address.includes('netq_')))
@@ -106,8 +124,22 @@ async function verifyAccess(
     const owner = others.find(({ access }) => access?.servers.some((one) => one.fingerprint === fingerprint))
     if (owner) throw createSiteError(`${address} belongs to site ${owner.name}`)
   }
+  const presented = listUnverified(servers, request, previous).map(({ address, fingerprint }) =>
+    progressSteps.create('site-server-presents', { server: address, fingerprint }),
+  )
+  if (!presented.every(createTrustCheck(body))) return presented
   await requireAcceptedToken(reachable, token, previous?.servers ?? [])
   return { servers, token }
+}
+
+/** Lists the servers whose fingerprint is neither pinned nor given. */
+function listUnverified(
+  servers: readonly SiteServer[],
+  request: SiteRequest,
+  previous: SiteAccess | undefined,
+): SiteServer[] {
+  const isPinned = (fingerprint: string) => previous?.servers.some((one) => one.fingerprint === fingerprint)
+  return request.fingerprint ? [] : servers.filter(({ fingerprint }) => !isPinned(fingerprint))
 }
 
 function describeSaved(
@@ -116,12 +148,8 @@ function describeSaved(
   request: SiteRequest,
   previous: SiteAccess | undefined,
 ) {
-  const isPinned = (fingerprint: string) => previous?.servers.some((one) => one.fingerprint === fingerprint)
-  const unverified = request.fingerprint
-    ? []
-    : access.servers.filter(({ fingerprint }) => !isPinned(fingerprint))
   return [
-    ...unverified.map(({ address, fingerprint }) =>
+    ...listUnverified(access.servers, request, previous).map(({ address, fingerprint }) =>
       commandResults.create('site-server-pinned', { server: address, fingerprint }),
     ),
     commandResults.create('site-saved', { name }),
