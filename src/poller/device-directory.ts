@@ -3,6 +3,7 @@ import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-
 import { credentialSchema, type Login } from '../settings/devices/credential.ts'
 import { toHeldDevice } from '../settings/devices/device-hold.ts'
 import { describeHold } from '../settings/devices/held-device.ts'
+import { findJumpCredential } from '../settings/devices/jump-credential.ts'
 import { type DeviceEndpoint, deviceSchema } from '../settings/devices/schema.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { readAssignments } from '../store/read/pollers.ts'
@@ -70,7 +71,7 @@ export class DeviceDirectory {
       const assignment = assignments.get(device.name)
       const credential = credentials.get(device.credential)
       if (!assignment) return []
-      const jump = credentials.get(device.jumpCredential ?? device.credential)
+      const jump = findJumpCredential(device, (name) => credentials.get(name))
       return {
         name: device.name,
         endpoint: device,

@@ -20,34 +20,31 @@ import { SnmpClient } from './snmp/client.ts'
 const MAX_TEST_MS = TEST_DEVICE_TIMEOUT_MS - 5000
 const MAX_TEXT_CHARS = 300
 
-/** Polls both scopes once, with one login. */
+/** Polls both scopes once, with one login. With `identifiesOnly`, it stops before the login. */
 export async function testDevice(
-  { isFirstUse, profiles, ...device }: DeviceTestRequest,
+  { identifiesOnly, profiles, ...device }: DeviceTestRequest,
   openSession: SessionOpener,
 ): Promise<DeviceTestResult> {
-  const trusted: { fingerprint?: string; jumpFingerprint?: string } = {}
-  const onFirstUse = (fingerprint: string) => {
-    trusted.fingerprint = fingerprint
-  }
-  const onFirstJump = (fingerprint: string) => {
-    trusted.jumpFingerprint = fingerprint
+  let identified: DeviceTestResult | undefined
+  const onIdentified = (fingerprint: string | undefined) => {
+    identified = { state: 'identified', fingerprint }
   }
   const profileSet = new ProfileSet(profiles)
   const session = openSession({
     ...device,
-    onFirstJump,
     getProfiles: () => profileSet,
-    ...(isFirstUse && { onFirstUse }),
+    ...(identifiesOnly && { onIdentified }),
   })
   const deadline = performance.now() + MAX_TEST_MS
   try {
     const state = await runBoundedPoll(session, 'state', MAX_TEST_MS)
     // A device with very large tables is still worth adding.
     const rest = await runBoundedPoll(session, 'tables', deadline - performance.now()).catch(errorMessage)
-    return { ...summarize(state, rest), ...trusted }
+    return summarize(state, rest)
   } catch (error) {
+    if (identified) return identified
     const reason = truncatePrintable(errorMessage(error), MAX_REASON_CHARS)
-    return { state: error instanceof LoginRefusedError ? 'login-refused' : 'unreachable', reason, ...trusted }
+    return { state: error instanceof LoginRefusedError ? 'login-refused' : 'unreachable', reason }
   } finally {
     session.close()
   }

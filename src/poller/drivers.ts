@@ -34,12 +34,11 @@ interface DeviceAccess {
   /** Devices with the same one are throttled together. An operator's own attempt has none. */
   readonly credentialId?: string
   readonly standing?: LoginStanding
-  /** With this, the first certificate or host key is trusted. It is called if that needs a pin. */
-  onFirstUse?(fingerprint: string): void
-  /** Like `login`, `credentialId` and `onFirstUse`, for the jump host. */
+  /** With this, the first peer without a pin is only identified: the jump host, or else the device. */
+  onIdentified?(fingerprint: string | undefined): void
+  /** Like `login` and `credentialId`, for the jump host. */
   readonly jumpLogin?: Login | undefined
   readonly jumpCredentialId?: string
-  onFirstJump?(fingerprint: string): void
   getProfiles?(): ProfileSet
 }
 
@@ -76,7 +75,7 @@ export class DeviceDrivers {
 
   /** Throws if the device has no vendor's driver, or no credential that fits it. */
   openRunner(device: DeviceAccess): { vendor: Vendor; runner: CommandRunner } {
-    const { endpoint, login, name, credentialId, standing, onFirstUse } = device
+    const { endpoint, login, name, credentialId, standing, onIdentified } = device
     const { driver, address, port = getTransport(driver).port, fingerprint } = endpoint
     if (device.hold !== undefined) throw new LoginWithheldError(device.hold)
     if (!login) throw new LoginRefusedError('its credential is missing')
@@ -91,7 +90,7 @@ export class DeviceDrivers {
       address,
       port,
       vendor,
-      identity: new IdentityCheck({ pin: fingerprint, name, onFirstUse }),
+      identity: new IdentityCheck({ pin: fingerprint, name, onIdentified }),
       logins: this.gate.open(credentialId, standing),
       limits: createLimits(vendor),
       tunnel: this.findTunnel(device, vendor),
@@ -102,18 +101,20 @@ export class DeviceDrivers {
 
   /** The polled devices behind a jump host share one connection, because sshd limits concurrent logins. */
   private findTunnel(
-    { endpoint, jumpLogin: login, jumpCredentialId, onFirstJump }: DeviceAccess,
+    { endpoint, jumpLogin: login, jumpCredentialId, onIdentified }: DeviceAccess,
     vendor: Vendor,
   ): TransportOptions['tunnel'] {
     const { jump, jumpFingerprint: pin } = endpoint
     if (jump === undefined) return undefined
     if (!login || isSnmpLogin(login))
-      throw new LoginRefusedError('the credential of its jump host is missing')
+      throw new LoginRefusedError(
+        'the credential of its jump host is missing. Add the device again with `jump-credential`',
+      )
     const { user = login.user, ...location } = parseJumpHost(jump)!
     const options = {
       ...location,
       vendor,
-      identity: new IdentityCheck({ pin, name: jump, isJumpHost: true, onFirstUse: onFirstJump }),
+      identity: new IdentityCheck({ pin, name: jump, isJumpHost: true, onIdentified }),
       logins: this.gate.open(jumpCredentialId),
       limits: createLimits(vendor),
     }

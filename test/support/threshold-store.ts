@@ -9,6 +9,7 @@ import { createLog } from '../../src/base/platform/log.ts'
 import { batchLineEncoders } from '../../src/base/protocol/batch.ts'
 import { type QueryRequest, WARNING_HEADER } from '../../src/base/protocol/local-api.ts'
 import { PROTOCOL_VERSION } from '../../src/base/protocol/version.ts'
+import type { CommandIo } from '../../src/cli/core/io.ts'
 import { runCommandLine } from '../../src/cli/main.ts'
 import { QueryExecutor } from '../../src/query/service/executor.ts'
 import { registerDeviceRoutes } from '../../src/settings/devices/server/handlers.ts'
@@ -87,12 +88,12 @@ export async function startThresholdStore() {
     handle: { redis: admin, keys },
     /** The report of the other server. */
     master,
-    async netq(line: string) {
+    async netq(line: string, confirm: CommandIo['confirm'] = async () => undefined) {
       const result = { status: 0, out: '', err: '' }
       const append = (stream: 'out' | 'err') => async (text: string | Uint8Array) => {
         result[stream] += Buffer.from(text).toString()
       }
-      const io = { out: append('out'), err: append('err'), confirm: async () => undefined }
+      const io = { out: append('out'), err: append('err'), confirm }
       result.status = await runCommandLine(line.split(' '), { NETQ_ROOT: paths.root }, io)
       return result
     },

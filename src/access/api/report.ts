@@ -22,9 +22,11 @@ import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { apiTokenSetting } from '../../settings/api-tokens/schema.ts'
 import { readAuditForwarding } from '../../settings/audit-syslog/server/handlers.ts'
 import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
+import { listDisclosedDevices } from '../../settings/devices/jump-credential.ts'
 import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import { listUnreachableMembers } from '../../settings/read-access/section.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
+import { readDevicesWithCredentials } from '../../store/settings/devices.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { readReadAccess, readScalarSetting } from '../../store/settings/scalar.ts'
 import { showSecurityRoute } from '../definitions/routes.ts'
@@ -73,6 +75,9 @@ async function findStoredWeaknesses(
     if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
   }
   addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
+  const disclosed = listDisclosedDevices(await readDevicesWithCredentials(store))
+  if (disclosed.length > 0)
+    findings.push(create('passwords-disclosed-to-jump-hosts', truncateHostList(disclosed)))
   const names = tokens.filter(({ until }) => until === undefined).map(({ name }) => name)
   if (names.length > 0) findings.push(create('tokens-without-expiry', { names: names.sort(naturalCompare) }))
   const withPlainCopies = poll.reports.filter(({ backups }) => backups?.unencrypted).map(({ ip }) => ip)

@@ -71,7 +71,8 @@ export class DeviceEnroller {
     try {
       // A new container has a new key, and adding a device again would keep the pin. There may be no device.
       if (previous?.containerId !== containerId) await run('del', 'device', name).catch(() => {})
-      await run('add', 'device', address, 'credential', driver, 'driver', driver, 'name', name)
+      // The relay leads only to this container, whose key is new with each deployment.
+      await run('add', 'device', address, 'credential', driver, 'driver', driver, 'name', name, 'yes')
       this.attempts.set(name, { containerId, retryAt: Number.POSITIVE_INFINITY })
       report(`${name} is polled with the driver ${driver}.`)
     } catch (error) {

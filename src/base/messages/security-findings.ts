@@ -35,6 +35,11 @@ export const securityFindings = defineCatalog({
     (f) =>
       `Hosts whose queries are recognized by address alone: ${formatHosts(f)}. Any host that takes or shares such an address can read all telemetry.`,
   ),
+  'passwords-disclosed-to-jump-hosts': defineMessage(
+    hosts,
+    (f) =>
+      `Devices whose password is disclosed to their jump host: ${formatHosts(f)}. Root on the jump host can log in to every device that has this password.`,
+  ),
   'tokens-without-expiry': defineMessage(
     { names: textListSchema },
     (f) => `API tokens without an expiry: ${f.names.join(', ')}. A leaked token works until it is deleted.`,
@@ -111,6 +116,10 @@ const REMEDIES: Readonly<
   'hosts-known-by-address': [
     'weak',
     'upgrade each node and give it a unique hostname, or: netq set read-access token',
+  ],
+  'passwords-disclosed-to-jump-hosts': [
+    'weak',
+    'netq add device <address> credential <name> jump-credential <other-name>, and then change the password',
   ],
   'tokens-without-expiry': [
     'weak',

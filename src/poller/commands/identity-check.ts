@@ -6,22 +6,22 @@ interface IdentityOptions {
   readonly name?: string | undefined
   /** With this, `name` is the address of a jump host. */
   readonly isJumpHost?: boolean
-  /** Allows trust at first use. */
-  readonly onFirstUse?: ((fingerprint: string) => void) | undefined
+  /** Gets the fingerprint of a peer without a pin, or none if a system CA has signed it. No login follows. */
+  readonly onIdentified?: ((fingerprint: string | undefined) => void) | undefined
 }
 
 /** Decides on each connection whether the peer is the device, before any credential is sent. */
 export class IdentityCheck {
   private readonly name: string | undefined
   private readonly noun: string
-  private pin: string | undefined
-  private onFirstUse: IdentityOptions['onFirstUse']
+  private readonly pin: string | undefined
+  private readonly onIdentified: IdentityOptions['onIdentified']
 
-  constructor({ pin, name, isJumpHost, onFirstUse }: IdentityOptions) {
+  constructor({ pin, name, isJumpHost, onIdentified }: IdentityOptions) {
     this.noun = isJumpHost ? 'jump-host' : 'device'
     this.pin = pin
     this.name = name
-    this.onFirstUse = onFirstUse
+    this.onIdentified = onIdentified
   }
 
   get isPinned(): boolean {
@@ -33,13 +33,12 @@ export class IdentityCheck {
    * @param isSigned a system CA has issued the certificate for the device's address. A pin overrides this
    */
   verify(kind: 'certificate' | 'host key', fingerprint: string, isSigned = false): void {
-    const { name, onFirstUse } = this
-    this.onFirstUse = undefined
-    if (this.pin === undefined && isSigned) return
-    if (this.pin === undefined && onFirstUse) {
-      this.pin = fingerprint
-      onFirstUse(fingerprint)
+    const { name, onIdentified } = this
+    if (this.pin === undefined && onIdentified) {
+      onIdentified(isSigned ? undefined : fingerprint)
+      throw new LoginWithheldError(`netq has only read its ${kind}`)
     }
+    if (this.pin === undefined && isSigned) return
     if (this.pin === fingerprint) return
     if (name === undefined)
       throw new LoginWithheldError(

@@ -17,8 +17,8 @@ export const deviceTestRequestSchema = z.object({
   login: loginSchema,
   /** For the command that accepts another fingerprint. Absent unless the device has been added. */
   name: safeNameSchema.optional(),
-  /** Trusts the certificate or host key that the device presents first. */
-  isFirstUse: z.boolean().optional(),
+  /** Reads the fingerprint of the jump host if it has no pin, or else the device's, and sends it no login. */
+  identifiesOnly: z.boolean().optional(),
   jumpLogin: loginSchema.optional(),
   /** The operator's own. */
   profiles: profilesSchema.optional(),
@@ -27,27 +27,19 @@ export type DeviceTestRequest = z.infer<typeof deviceTestRequestSchema>
 
 const byTable = <T extends z.ZodType>(value: T) => z.record(safeNameSchema, value)
 
-/** What was trusted at first use. A certificate from a system CA needs no pin. */
-const fingerprint = deviceFingerprintSchema.optional()
-
 /** Tables are named by their titles. Reasons are lowercase clauses without a final period. */
 export const deviceTestResultSchema = z.discriminatedUnion('state', [
   z.object({
     state: z.literal('ok'),
-    fingerprint,
-    jumpFingerprint: fingerprint,
     systemName: safeTextSchema.optional(),
     description: safeTextSchema.optional(),
     rows: byTable(z.int()),
     unreadable: byTable(safeTextSchema),
     notProvided: z.array(safeNameSchema),
   }),
-  z.object({
-    state: z.enum(['unreachable', 'login-refused']),
-    reason: safeTextSchema,
-    fingerprint,
-    jumpFingerprint: fingerprint,
-  }),
+  z.object({ state: z.enum(['unreachable', 'login-refused']), reason: safeTextSchema }),
+  // A certificate from a system CA needs no pin, and has no fingerprint here.
+  z.object({ state: z.literal('identified'), fingerprint: deviceFingerprintSchema.optional() }),
 ])
 export type DeviceTestResult = z.infer<typeof deviceTestResultSchema>
 

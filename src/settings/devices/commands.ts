@@ -29,7 +29,7 @@ const CREDENTIAL_HELP = {
 
 const JUMP_CREDENTIAL_HELP = {
   ...CREDENTIAL_HELP,
-  description: "credential for the jump host (default: the device's)",
+  description: "credential for the jump host (default: the device's, if that is an SSH key)",
 }
 const JUMP_HELP = 'SSH jump host: [user@]host[:port]'
 export const PROFILE_FILE_HELP = 'path of a YAML file with `profiles:`'
@@ -90,7 +90,7 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
 }
 
 const IMPORT_OPTIONS =
-  '[credential <credential-name>] [driver <driver>] [jump-credential <jump-credential-name>] [dry-run] [force]'
+  '[credential <credential-name>] [driver <driver>] [jump-credential <jump-credential-name>] [dry-run] [force] [yes]'
 
 /** The parts of the commands that add many devices. Only the parsed list leaves this process. */
 const importDevices = (parse: (text: string, args: QueryArguments) => Promise<DeviceList>) => ({
@@ -98,6 +98,7 @@ const importDevices = (parse: (text: string, args: QueryArguments) => Promise<De
   readInput: async (args: QueryArguments) => ({
     list: JSON.stringify(await parse(readUserFile(String(args.file)), args)),
   }),
+  confirmsFingerprints: true as const,
   route: importDevicesRoute,
   body(args: QueryArguments) {
     const list = JSON.parse(String(args.list ?? '{}')) as Partial<DeviceList>
@@ -134,7 +135,7 @@ export const deviceCommands: AdminCommandSpecs = {
     mutates: false,
     route: showCredentialsRoute,
   },
-  'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [jump <jump-address>] [jump-credential <jump-credential-name>] [force]':
+  'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [jump <jump-address>] [jump-credential <jump-credential-name>] [jump-fingerprint <jump-host-fingerprint>] [force] [yes]':
     {
       summary: 'Test a device that has no agent, and poll it from now on. With force, also if the test fails',
       values: {
@@ -147,12 +148,15 @@ export const deviceCommands: AdminCommandSpecs = {
         '1-65535': `port (default: ${Object.entries(TRANSPORTS)
           .map(([name, { port }]) => `${port} for ${name}`)
           .join(', ')})`,
-        'device-fingerprint': `${FINGERPRINT_HELP} (default: the one that it presents first)`,
+        'device-fingerprint': `${FINGERPRINT_HELP} (default: netq shows it, and asks)`,
+        'jump-host-fingerprint':
+          "SHA-256 fingerprint of the jump host's key (default: netq shows it, and asks)",
       },
       examples: [
         'netq add device 10.0.0.21 credential campus',
         'netq add device 10.0.0.31 credential fabric driver eos',
       ],
+      confirmsFingerprints: true,
       route: addDeviceRoute,
       body: (args) => ({
         address: args.address,
@@ -163,6 +167,7 @@ export const deviceCommands: AdminCommandSpecs = {
         fingerprint: args['device-fingerprint'],
         jump: args['jump-address'],
         jumpCredential: args['jump-credential-name'],
+        jumpFingerprint: args['jump-host-fingerprint'],
         force: args.force,
       }),
     },

@@ -22,6 +22,13 @@ export const deviceSteps = {
     { address: safeTextSchema, credential: safeNameSchema },
     (f) => `Testing ${f.address} with credential ${f.credential}...`,
   ),
+  'device-presents': defineMessage(
+    { peer: safeTextSchema, identity: safeTextSchema, fingerprint: safeTextSchema },
+    (f) => `  ${f.peer} presents the ${f.identity} ${f.fingerprint}`,
+  ),
+  'device-unconfirmed': fixedMessage(
+    'netq sends no login until you confirm each fingerprint. Compare it with the one on that machine. A script can give `fingerprint`.',
+  ),
   'device-trust': defineMessage({ trust: safeTextSchema }, (f) => `  Identity: ${f.trust}`),
   'device-found': defineMessage(
     {

@@ -28,6 +28,7 @@ function describeDeviceEntry(z: Zod) {
     settings: z.array(connectionSetting).max(200).optional(),
     jump: text,
     jumpCredential: text,
+    jumpFingerprint: text,
   })
 }
 

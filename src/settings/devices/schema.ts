@@ -35,7 +35,7 @@ export const deviceSchema = namedRecordSchema.extend({
   ...deviceEndpointSchema.shape,
   name: z.string().regex(DEVICE_NAME_PATTERN),
   credential: z.string().regex(SETTING_NAME_PATTERN),
-  /** If absent, the jump host gets the device's credential. */
+  /** If absent, the jump host gets the device's credential, provided that it is an SSH key. */
   jumpCredential: z.string().regex(SETTING_NAME_PATTERN).optional(),
   /** No login is sent until an administrator accepts the device. See device-hold.ts. */
   isHeld: z.literal(true).optional(),

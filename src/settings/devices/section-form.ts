@@ -30,11 +30,14 @@ export const devicesForm: SectionForm<Device> = {
       choices: { '': 'The one that fits the credential', ...toChoices(DRIVER_NAMES, labelDriver) },
     },
     port: { label: 'Port', help: "Empty means the driver's standard port.", isRare: true },
-    fingerprint: { label: 'Fingerprint', help: 'That of its certificate or host key.', isRare: true },
+    fingerprint: {
+      label: 'Fingerprint',
+      help: 'That of its certificate or host key. Without it, netq sends no login until you accept the device.',
+    },
     jump: { label: 'SSH jump host', example: 'user@host:22', isRare: true },
     jump_credential: {
       label: 'Credential of the jump host',
-      choices: { '': "The device's" },
+      choices: { '': "The device's, if it is an SSH key" },
       choicesFrom: 'credentials',
       isRare: true,
     },

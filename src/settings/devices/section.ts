@@ -21,6 +21,7 @@ import { toHeldDevice } from './device-hold.ts'
 import { DRIVER_NAMES, describeLoginMismatch, getTransport } from './drivers.ts'
 import { parseDeviceFingerprint } from './fingerprint.ts'
 import type { HeldDevice } from './held-device.ts'
+import { describeSharedPassword, sharesCredential } from './jump-credential.ts'
 import { findLoginType, LOGIN_TYPES, toLoginFileKey } from './login-types.ts'
 import { parseLogin, readLoginValue } from './parse-login.ts'
 import { MAX_PROFILES, type Profile, profileSchema, type StoredProfile } from './profile.ts'
@@ -33,7 +34,7 @@ import {
 } from './schema.ts'
 import { type Custody, decideCustody } from './server/custody.ts'
 import { chooseDriver, describeAgentName, parseDeviceEntry } from './server/device-entry.ts'
-import { type JumpFields, parseJumpFields } from './server/jump-entry.ts'
+import { disclosesPassword, type JumpFields, parseJumpFields } from './server/jump-entry.ts'
 
 type CredentialEntry = Readonly<Record<string, string | undefined>> & { readonly type: Login['type'] }
 
@@ -126,7 +127,7 @@ const deviceEntrySchema = strictMappingSchema(
     jump: describeText('jump', 'an SSH jump host: [user@]host[:port]').optional(),
     jump_credential: describeText(
       'jump_credential',
-      "the jump host's credential, if not the device's",
+      "the jump host's credential; required unless the device's is an SSH key",
     ).optional(),
     jump_fingerprint: describeText('jump_fingerprint', "that of the jump host's key").optional(),
   },
@@ -167,13 +168,17 @@ function normalizeDevice(entry: Entry, name: string, { before, after }: PlanCont
   // A file without the fingerprint does not undo `netq accept device`.
   const kept = previous && getTransport(previous.driver!).identity === identity ? previous : undefined
   const port = parsed.port === standardPort ? undefined : parsed.port
+  // The file that described a device before the upgrade lacks the name that the migration has stored.
+  const migrated = entry.jump && previous?.jump_credential === credential && login.type === 'password'
   const jump = parseJumpFields(
-    toStored(entry),
+    toStored({ ...(migrated && { jump_credential: credential }), ...entry }),
     driver,
     (one) => after(credentialsSection).get(one),
     before(devicesSection).values().map(toStored),
   )
   if (typeof jump === 'string') refuse(jump, 'jump')
+  if (disclosesPassword({ ...jump, credential }, previous && toStored(previous), login.type))
+    refuse(describeSharedPassword('jump_credential'), 'jump_credential')
   return omitEmpty({
     address: parsed.address,
     credential,
@@ -196,6 +201,9 @@ function listDeviceProblems(context: PlanContext): Problem[] {
     if (!login) return `it uses the credential ${credential}, which would not exist`
     if (unlisted.has(name))
       return `it would get the changed credential ${credential}, but is not among the file's devices. Add it, or use prune`
+    const isNewPassword =
+      login.type === 'password' && before(credentialsSection).get(credential)?.type !== 'password'
+    if (isNewPassword && sharesCredential(toStored(entry))) return describeSharedPassword('jump_credential')
     const mismatch = describeLoginMismatch(entry.driver!, login.type)
     if (mismatch || isDeepStrictEqual(previous, entry)) return mismatch
     if (agents.has(name)) return describeAgentName(name)

@@ -1,4 +1,5 @@
 import { migrateAlertMember } from './alert-conditions.ts'
+import { jumpCredentialMigration } from './jump-credentials.ts'
 import { type ControlHashes, defineMigration, type HashFields, type Migration } from './migration.ts'
 
 /** Returns a hash with this one field, or an empty one if there is no value. */
@@ -82,6 +83,7 @@ const MIGRATIONS: readonly Migration[] = [
       return { 'alert-conditions': Object.fromEntries(migrated) }
     },
   }),
+  jumpCredentialMigration,
 ]
 
 /** Lists the steps that a store of this format still needs. */

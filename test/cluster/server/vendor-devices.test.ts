@@ -39,8 +39,8 @@ test('an EOS replay is polled and recorded, and its new certificate is refused u
   await run(addCredential)
   // This fails until the poller listens.
   await waitForOutput(
-    `add device 127.0.0.1 credential fabric driver eos name leaf1 port ${replay.port}`,
-    new RegExp(`certificate ${replay.fingerprint}, trusted at first use.*Added device leaf1`, 's'),
+    `add device 127.0.0.1 credential fabric driver eos name leaf1 port ${replay.port} yes`,
+    new RegExp(`certificate pinned to ${replay.fingerprint}.*Added device leaf1`, 's'),
   )
   await waitForOutput('leaf1 show interfaces', /^leaf1 +Ethernet1 /m)
 

@@ -1,4 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
@@ -75,6 +76,11 @@ function open(
   return { run, limits, runner }
 }
 
+function toFingerprint(privateKey: string): string {
+  const publicKey = (ssh2.utils.parseKey(privateKey) as ssh2.ParsedKey).getPublicSSH()
+  return `SHA256:${createHash('sha256').update(publicKey).digest('base64').replace(/=$/, '')}`
+}
+
 function generateKey(passphrase: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'key-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
@@ -138,15 +144,16 @@ describe.each([
     expect([replay.logins, replay.commands]).toEqual([1, []])
   })
 
-  test('pins at first use, reconnects, and sends no credential to another identity', async () => {
+  test('identifies without a login, reconnects, and sends no credential to another identity', async () => {
     const replay = await startReplay()
     await expect(open(replay, { identity: { pin: undefined, name: 'sw1' } }).run(A)).rejects.toThrow(
       'not trusted',
     )
-    const pins: string[] = []
-    const { run } = open(replay, {
-      identity: { pin: undefined, name: 'sw1', onFirstUse: (one) => pins.push(one) },
-    })
+    const pins: (string | undefined)[] = []
+    const identifier = open(replay, { identity: { pin: undefined, onIdentified: (one) => pins.push(one) } })
+    await expect(identifier.run(A)).rejects.toThrow(LoginWithheldError)
+    expect(replay.logins).toBe(0)
+    const { run } = open(replay, { identity: { pin: pins[0], name: 'sw1' } })
     await run(A)
     await replay.stop()
     await expect(run(A)).rejects.toThrow(DeviceUnreachableError)
@@ -266,7 +273,8 @@ describe('SSH', () => {
   /** A fake device, for what sshd does only with PAM. It accepts REPLAY_LOGIN and any key. */
   async function startFakeDevice(methods: ssh2.AuthenticationType[]) {
     const attempts: string[] = []
-    const server = new ssh2.Server({ hostKeys: [generateKey('')] }, (client) => {
+    const hostKey = generateKey('')
+    const server = new ssh2.Server({ hostKeys: [hostKey] }, (client) => {
       client.on('error', () => {})
       client.on('authentication', (context) => {
         const judge = (password?: string) => {
@@ -293,9 +301,12 @@ describe('SSH', () => {
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void server.close())
-    const target = { address: '127.0.0.1', port: (server.address() as AddressInfo).port, fingerprint: '' }
-    const runAs = (login: UserLogin) =>
-      open(target, { login, identity: { pin: undefined, onFirstUse() {} } }).run(A, B)
+    const target = {
+      address: '127.0.0.1',
+      port: (server.address() as AddressInfo).port,
+      fingerprint: toFingerprint(hostKey),
+    }
+    const runAs = (login: UserLogin) => open(target, { login }).run(A, B)
     return { attempts, runAs }
   }
   const ANSWERS = [answered('half'), failed('it ended with status 1')]
@@ -314,7 +325,8 @@ describe('SSH', () => {
     ['the poller', LoginAbortedError],
     ['the device', LoginRefusedError],
   ])('tells that %s has cut off a login', async (closer, expected) => {
-    const server = new ssh2.Server({ hostKeys: [generateKey('')] }, (client) => {
+    const hostKey = generateKey('')
+    const server = new ssh2.Server({ hostKeys: [hostKey] }, (client) => {
       client.on('error', () => {})
       client.on('authentication', (context) => {
         if (context.method !== 'password') context.reject(['password'])
@@ -324,11 +336,12 @@ describe('SSH', () => {
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void server.close())
-    const target = { address: '127.0.0.1', port: (server.address() as AddressInfo).port, fingerprint: '' }
-    const { run, runner } = open(target, {
-      login: REPLAY_LOGIN,
-      identity: { pin: undefined, onFirstUse() {} },
-    })
+    const target = {
+      address: '127.0.0.1',
+      port: (server.address() as AddressInfo).port,
+      fingerprint: toFingerprint(hostKey),
+    }
+    const { run, runner } = open(target, { login: REPLAY_LOGIN })
     await expect(run(A)).rejects.toThrow(expected)
   })
 

@@ -57,7 +57,7 @@ ansible_ssh_common_args='-o ProxyJump=netq@${through}'
   const addCredential = `add credential fabric password enable ${eos.enableSecret} user netq ${REPLAY_LOGIN.password}`
   await waitFor(addCredential, /Added/)
   await waitFor(`add credential bastion ssh-key user other file ${key}`, /Added/)
-  const add = `add devices inventory ${inventory} credential fabric jump-credential bastion`
+  const add = `add devices inventory ${inventory} credential fabric jump-credential bastion yes`
   await waitFor(add, /ansible_port is ignored for eos1(.*unchanged \w+ at){3}/s)
   await waitFor(`add devices inventory ${inventory} credential fabric dry-run`, /(.*unchanged \w+ at){3}/s)
   await waitFor('del credential bastion', /junos1.*nxos1/)

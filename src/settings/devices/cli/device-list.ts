@@ -5,7 +5,16 @@ export interface DeviceList {
   readonly warnings?: string[]
 }
 
-export type DeviceField = 'address' | 'name' | 'port' | 'credential' | 'driver' | 'jump' | 'jumpCredential'
+export type DeviceField =
+  | 'address'
+  | 'name'
+  | 'port'
+  | 'credential'
+  | 'driver'
+  | 'fingerprint'
+  | 'jump'
+  | 'jumpCredential'
+  | 'jumpFingerprint'
 export type ListedEntry = { readonly line: number; networkOs?: string; settings?: ConnectionSetting[] } & {
   [Field in DeviceField]?: string
 }
@@ -29,8 +38,10 @@ const SPELLINGS: Readonly<Record<DeviceField, RegExp>> = {
   port: /^(snmp)?port$/,
   credential: /^credentials?(name)?$/,
   driver: /^driver$/,
+  fingerprint: /^fingerprint$/,
   jump: /^jump(host)?$/,
   jumpCredential: /^jumpcredential$/,
+  jumpFingerprint: /^jumpfingerprint$/,
 }
 
 /** Returns the field that a key or a column head stands for: `IP Address` is `address`. */

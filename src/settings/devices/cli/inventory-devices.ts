@@ -26,8 +26,10 @@ const VARIABLES_BY_FIELD: Readonly<Record<DeviceField, readonly string[]>> = {
   port: ['netq_port'],
   credential: ['netq_credential'],
   driver: ['netq_driver'],
+  fingerprint: ['netq_fingerprint'],
   jump: ['netq_jump'],
   jumpCredential: ['netq_jump_credential'],
+  jumpFingerprint: ['netq_jump_fingerprint'],
 }
 
 interface ResolvedHost {

@@ -1,21 +1,31 @@
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
+import type { TrustCheck } from '../../../cluster/api/core/first-contact.ts'
 import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
 import type { StreamingCommand } from '../../../cluster/api/core/stream-steps.ts'
 import { getTransport } from '../drivers.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
 import type { DeviceEntry } from './device-entry.ts'
+import { identifyDevices } from './identify-devices.ts'
 
 /** Prepares `netq add device`. Throws ApiError if the entry is invalid. */
-export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: boolean): StreamingCommand {
+export function prepareAddDevice(
+  adder: DeviceAdder,
+  entry: DeviceEntry,
+  force: boolean,
+  isTrusted: TrustCheck,
+): StreamingCommand {
   const planned = adder.plan(entry)
   if (Array.isArray(planned)) throw new ApiError(apiErrors.create('bad-device', { problems: planned }))
   const { address } = planned
   return async (emit, isClientConnected) => {
     emit(progressSteps.create('device-testing', { address, credential: planned.credential.name }))
-    const test = await adder.test(planned)
-    const trust = describeTrust(planned, test)
+    const [device] = (await identifyDevices(adder, [planned], isTrusted, emit, isClientConnected)) ?? []
+    if (!device) return EXIT_NEEDS_CONFIRMATION
+    const test = await adder.test(device)
+    const trust = describeTrust(device, test)
     if (trust) emit(progressSteps.create('device-trust', { trust }))
     if (test.state === 'ok') emit(describeFindings(test))
     else {
@@ -23,7 +33,7 @@ export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: 
       if (!force) return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('device-force-hint'))
     }
     if (!isClientConnected()) return EXIT_STATUS.negative
-    const stored = await adder.store(planned, test)
+    const stored = await adder.store(device, test)
     if ('problem' in stored)
       return emitFinalSteps(
         emit,
@@ -41,15 +51,13 @@ export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: 
 /** Says what identifies the device from now on. Returns undefined if its driver verifies nothing. */
 export function describeTrust(planned: PlannedDevice, test: TestOutcome): string | undefined {
   const own = describeOwnTrust(planned, test)
-  return test.jumpFingerprint
-    ? `${own}; the jump host's key ${test.jumpFingerprint}, trusted at first use`
-    : own
+  const { jumpFingerprint } = planned.endpoint
+  return jumpFingerprint ? `${own}; the jump host's key pinned to ${jumpFingerprint}` : own
 }
 
 function describeOwnTrust({ endpoint }: PlannedDevice, test: TestOutcome): string | undefined {
   const { identity } = getTransport(endpoint.driver)
   if (!identity) return undefined
-  if (test.fingerprint) return `${identity} ${test.fingerprint}, trusted at first use`
   if (endpoint.fingerprint) return `${identity} pinned to ${endpoint.fingerprint}`
   if (test.state === 'ok') return 'certificate verified by a system CA'
   return `no ${identity} is pinned; with \`force\`, \`netq show devices\` names the one to accept`

@@ -17,6 +17,7 @@ import type { Credential } from '../credential.ts'
 import { isTokenDevice } from '../device-hold.ts'
 import { DRIVERS, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
+import { describeSharedPassword, findJumpCredential } from '../jump-credential.ts'
 import type { Profiles } from '../profile.ts'
 import { type Device, type DeviceEndpoint, formatDeviceAddress, MAX_DEVICES } from '../schema.ts'
 import { chooseLaterTime } from '../section.ts'
@@ -28,7 +29,7 @@ import {
   toDeviceName,
 } from './device-entry.ts'
 import { CHANGED_MEANWHILE } from './edits.ts'
-import { type JumpFields, parseJumpFields } from './jump-entry.ts'
+import { disclosesPassword, type JumpFields, parseJumpFields } from './jump-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
   readonly paths: Pick<InstallPaths, 'pollerSocket'>
@@ -47,19 +48,20 @@ export interface PlannedDevice {
   readonly previous?: Device
   /** The token that stays its author, because the device keeps that token's jump host. */
   readonly by?: string
-  /** Nothing identifies the device yet, so its test trusts the certificate or host key that it finds. */
+  /** Nothing identifies the device yet, so the operator must confirm its certificate or host key. */
   readonly isFirstUse: boolean
+  /** Why it could not be identified. It is then not tested. */
+  readonly failure?: TestFailure
 }
 
 /** In place of `unreachable` or `login-refused`, the state is `untested` if the poller did not answer. */
-export type TestOutcome =
-  | Extract<DeviceTestResult, { state: 'ok' }>
-  | {
-      readonly state: 'unreachable' | 'login-refused' | 'untested'
-      readonly problem: string
-      readonly fingerprint?: string | undefined
-      readonly jumpFingerprint?: string | undefined
-    }
+export interface TestFailure {
+  readonly state: 'unreachable' | 'login-refused' | 'untested'
+  readonly problem: string
+}
+
+export type TestOutcome = Extract<DeviceTestResult, { state: 'ok' }> | TestFailure
+export type IdentifyOutcome = Extract<DeviceTestResult, { state: 'identified' }> | TestFailure
 
 interface StoredState {
   readonly credentials: ReadonlyMap<string, Credential>
@@ -144,12 +146,14 @@ export class DeviceAdder {
     const jump = named === 'none' ? undefined : named
     const jumpCredential = entry.jumpCredential ?? (jump && (defaultJumpCredential ?? kept?.jumpCredential))
     const jumpFields = parseJumpFields(
-      { jump, jumpCredential },
+      { jump, jumpCredential, jumpFingerprint: entry.jumpFingerprint },
       driver,
       (one) => credentials.get(one)?.login,
       byName.values(),
     )
     if (typeof jumpFields === 'string') return [jumpFields]
+    if (disclosesPassword({ ...jumpFields, credential: credential.name }, previous, credential.login.type))
+      return [describeSharedPassword('jump-credential')]
     // The operator has not seen a jump host that a token chose, and the test would send it a secret.
     const tokenRoute = listed === undefined && kept?.jump && isTokenDevice(kept) ? kept : undefined
     if (
@@ -187,24 +191,42 @@ export class DeviceAdder {
     return `${credential === undefined ? 'no credential is given' : 'no credential has that name'}. ${advice}`
   }
 
+  /** Reads the fingerprint of the jump host if it has no pin, or else the device's. That peer gets no login. */
+  identify(planned: PlannedDevice): Promise<IdentifyOutcome> {
+    return this.callPoller(planned, true) as Promise<IdentifyOutcome>
+  }
+
   /** Has this server's poller read the device once. */
-  async test({ endpoint, credential: { login }, previous, isFirstUse }: PlannedDevice): Promise<TestOutcome> {
+  async test(planned: PlannedDevice): Promise<TestOutcome> {
+    return planned.failure ?? (this.callPoller(planned, false) as Promise<TestOutcome>)
+  }
+
+  private async callPoller(
+    { endpoint, credential: { name: credential, login }, previous }: PlannedDevice,
+    identifiesOnly: boolean,
+  ): Promise<TestOutcome | IdentifyOutcome> {
     const { credentials, profiles } = this.stored
     const jump = endpoint.jump && {
-      jumpLogin: credentials.get(endpoint.jumpCredential ?? '')?.login ?? login,
+      jumpLogin: findJumpCredential({ ...endpoint, credential }, (name) => credentials.get(name))?.login,
     }
     const custom = Object.keys(profiles).length > 0 && { profiles }
     try {
       const result = await callRoute(
         this.deps.paths.pollerSocket,
         pollerTestRoute,
-        { endpoint, login, name: previous?.name, ...jump, ...custom, ...(isFirstUse && { isFirstUse }) },
+        {
+          endpoint,
+          login,
+          name: previous?.name,
+          ...jump,
+          ...custom,
+          ...(identifiesOnly && { identifiesOnly }),
+        },
         TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
         { schema: deviceTestResultSchema },
       )
-      if (result.state === 'ok') return result
-      const { state, reason, ...pins } = result
-      return { state, problem: `${state.replace('-', ' ')}: ${reason}`, ...pins }
+      if (result.state === 'ok' || result.state === 'identified') return result
+      return { state: result.state, problem: `${result.state.replace('-', ' ')}: ${result.reason}` }
     } catch (error) {
       const start = formatServiceCommand('start', 'netq-poller')
       const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Use another server, or run \`${start}\``
@@ -227,9 +249,7 @@ export class DeviceAdder {
       return { problem: `the device needs a name, because ${cause}. Give it one` }
     }
     const created = chooseLaterTime(Date.now(), [credential, previous])
-    const { fingerprint, jumpFingerprint } = test
-    const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
-    const device = { name, created, by, ...endpoint, ...pin, credential: credential.name }
+    const device = { name, created, by, ...endpoint, credential: credential.name }
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.
     const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const

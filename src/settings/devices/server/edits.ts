@@ -16,6 +16,7 @@ import { type Credential, type Login, MAX_CREDENTIALS } from '../credential.ts'
 import { isTokenDevice, toHeldDevice } from '../device-hold.ts'
 import { describeLoginMismatch, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
+import { describeSharedPassword, findJumpCredential, sharesCredential } from '../jump-credential.ts'
 import { type Device, listUsedCredentials } from '../schema.ts'
 import { chooseLaterTime } from '../section.ts'
 
@@ -37,6 +38,11 @@ export async function putCredential(
     if (mismatch) throw new ApiError(apiErrors.create('bad-credential', { problem }))
   }
   const previous = (await readCredentials(store)).filter((credential) => credential.name === name)
+  const shared = users.find(sharesCredential)
+  if (shared && login.type === 'password' && previous[0]?.login.type !== 'password') {
+    const problem = `It is used by ${shared.name}, and ${describeSharedPassword('jump-credential')}`
+    throw new ApiError(apiErrors.create('bad-credential', { problem }))
+  }
   const created = chooseLaterTime(base.created, [...previous, ...users])
   const credential = { ...base, created, login }
   const { outcome, others } = await context.write('devices', { do: 'put-credential', credential })
@@ -147,6 +153,6 @@ export async function requireDevice(
   const { devices, credentials } = await readDevicesWithCredentials(store)
   const device = devices.find((one) => one.name === name)
   if (!device) throw new ApiError(apiErrors.create('no-device', { name }))
-  const find = (wanted = device.credential) => credentials.find((one) => one.name === wanted)
-  return { device, credential: find(), jumpCredential: find(device.jumpCredential) }
+  const find = (wanted: string) => credentials.find((one) => one.name === wanted)
+  return { device, credential: find(device.credential), jumpCredential: findJumpCredential(device, find) }
 }

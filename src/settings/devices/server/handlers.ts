@@ -8,6 +8,7 @@ import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { errorMessage, type Logger } from '../../../base/platform/log.ts'
 import { toSafeJson } from '../../../base/text/format/json.ts'
 import { normalizeHostname } from '../../../base/text/net/hostname.ts'
+import { createTrustCheck } from '../../../cluster/api/core/first-contact.ts'
 import { openLocalStore, replyWithCommandResults } from '../../../cluster/api/core/forward-to-master.ts'
 import { type StreamingCommand, streamSteps } from '../../../cluster/api/core/stream-steps.ts'
 import {
@@ -58,14 +59,14 @@ export function registerDeviceRoutes(
     return streamSteps(
       deps.log,
       reply,
-      prepareAddDevice(await openAdder(request), entry, force),
+      prepareAddDevice(await openAdder(request), entry, force, createTrustCheck(request.body)),
       request.body,
     )
   })
   serveRoute(server, importDevicesRoute, async (request, reply) => {
     const adder = await openAdder(request)
     const run: StreamingCommand = (emit, isConnected) =>
-      importDevices(adder, request.input, emit, isConnected)
+      importDevices(adder, request.input, createTrustCheck(request.body), emit, isConnected)
     return streamSteps(deps.log, reply, run, request.body)
   })
   serveRoute(server, acceptDeviceRoute, async (request, reply) => {

@@ -1,27 +1,21 @@
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { RouteInput } from '../../../base/protocol/route.ts'
 import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import type { ClientConnectedCheck } from '../../../cluster/api/core/deps.ts'
+import type { TrustCheck } from '../../../cluster/api/core/first-contact.ts'
 import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
 import type { importDevicesRoute } from '../routes.ts'
 import { formatDeviceAddress, MAX_DEVICES } from '../schema.ts'
 import { describeTrust } from './add-device.ts'
-import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
+import type { DeviceAdder, PlannedDevice, TestFailure, TestOutcome } from './device-adder.ts'
+import { identifyDevices } from './identify-devices.ts'
+import { scheduleTests } from './test-scheduler.ts'
 
 const MAX_SHOWN_MISTAKES = 100
-
-const MAX_PARALLEL_TESTS = 16
-/** Central authentication commonly locks an account after five failures. */
-const MAX_REFUSALS = 3
-
-interface CredentialUse {
-  running: number
-  accepted: number
-  refused: number
-}
 
 type ImportRequest = RouteInput<typeof importDevicesRoute>
 type Mistake = ImportRequest['mistakes'][number]
@@ -32,6 +26,7 @@ type ListedDevice = PlannedDevice & { readonly line: number }
 export async function importDevices(
   adder: DeviceAdder,
   request: ImportRequest,
+  isTrusted: TrustCheck,
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
@@ -63,7 +58,15 @@ export async function importDevices(
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('dry-run'))
   }
   if (changed.length > 0) emit(progressSteps.create('devices-testing', { count: changed.length }))
-  const { stored, writeError } = await addAll(adder, changed, request.force === true, emit, isClientConnected)
+  const identified = await identifyDevices(adder, changed, isTrusted, emit, isClientConnected)
+  if (!identified) return EXIT_NEEDS_CONFIRMATION
+  const { stored, writeError } = await addAll(
+    adder,
+    identified,
+    request.force === true,
+    emit,
+    isClientConnected,
+  )
   const failed = changed.length - stored
   emit(progressSteps.create('devices-imported', { stored, unchanged: unchanged.length, failed }))
   if (writeError) return EXIT_STATUS.indeterminate
@@ -85,6 +88,8 @@ const isUnchanged = ({ previous, address, credential, endpoint }: PlannedDevice)
   previous.jump === endpoint.jump &&
   previous.jumpCredential === endpoint.jumpCredential &&
   previous.driver === endpoint.driver &&
+  previous.fingerprint === endpoint.fingerprint &&
+  previous.jumpFingerprint === endpoint.jumpFingerprint &&
   formatDeviceAddress(previous) === address
 
 function planImport(adder: DeviceAdder, request: ImportRequest) {
@@ -123,10 +128,9 @@ async function addAll(
   isClientConnected: ClientConnectedCheck,
 ): Promise<{ stored: number; writeError: boolean }> {
   const totals = { stored: 0, writeError: false }
-  const add = async (device: ListedDevice, mayTest: boolean) => {
-    const { name, address, line, credential } = device
-    const skipped = `not tested, because the credential ${credential.name} was refused ${MAX_REFUSALS} times`
-    const test: TestOutcome = mayTest ? await adder.test(device) : { state: 'untested', problem: skipped }
+  const add = async (device: ListedDevice, skipped: TestFailure | undefined) => {
+    const { name, address, line } = device
+    const test = skipped ?? (await adder.test(device))
     const result =
       test.state !== 'ok' && !force
         ? { problem: test.problem }
@@ -157,39 +161,3 @@ function summarizeTest(test: TestOutcome): string {
   const unreadable = Object.keys(test.unreadable).join(', ')
   return `${rows} in ${pluralize(counts.length, 'table')}${unreadable && `; unreadable: ${unreadable}`}`
 }
-
-/**
- * Runs `handle` for each device, several at a time. A credential starts with as many tests as it may fail,
- * and earns another with each success, so a wrong one is tried MAX_REFUSALS times at most.
- * @param handle must not test the device if `mayTest` is false, and must not reject
- */
-async function scheduleTests<T extends { readonly credential: { readonly name: string } }>(
-  devices: readonly T[],
-  handle: (device: T, mayTest: boolean) => Promise<TestOutcome['state']>,
-  shouldContinue: () => boolean,
-): Promise<void> {
-  const queues = [...Map.groupBy(devices, ({ credential }) => credential.name).values()].map((waiting) => ({
-    waiting,
-    use: { running: 0, accepted: 0, refused: 0 },
-  }))
-  const running = new Set<Promise<void>>()
-  const start = (device: T, use: CredentialUse) => {
-    use.running++
-    const task = handle(device, use.refused < MAX_REFUSALS).then((state) => {
-      use.running--
-      if (state === 'ok') use.accepted++
-      if (state === 'login-refused') use.refused++
-      running.delete(task)
-    })
-    running.add(task)
-  }
-  for (;;) {
-    const next = queues.find(({ waiting, use }) => waiting.length > 0 && use.running < computeWindow(use))
-    if (next && running.size < MAX_PARALLEL_TESTS && shouldContinue()) start(next.waiting.shift()!, next.use)
-    else if (running.size > 0) await Promise.race(running)
-    else return
-  }
-}
-
-const computeWindow = ({ accepted, refused }: CredentialUse): number =>
-  refused === 0 ? MAX_REFUSALS + accepted : Math.max(1, MAX_REFUSALS - refused)

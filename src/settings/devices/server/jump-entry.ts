@@ -2,6 +2,7 @@ import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../base/tex
 import type { Login } from '../credential.ts'
 import { DRIVERS, type DriverName, describeLoginMismatch } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
+import { sharesCredential } from '../jump-credential.ts'
 import type { Device } from '../schema.ts'
 
 export type JumpFields = Pick<Device, 'jump' | 'jumpCredential' | 'jumpFingerprint'>
@@ -33,4 +34,23 @@ export function parseJumpFields(
     Iterator.from(devices).find((one) => one.jumpFingerprint && isSameJumpHost(one.jump, jump))
       ?.jumpFingerprint
   return { jump, ...(jumpCredential && { jumpCredential }), ...(jumpFingerprint && { jumpFingerprint }) }
+}
+
+type JumpRoute = JumpFields & Pick<Device, 'credential'>
+
+/**
+ * True if the jump host would get the device's password, which it did not get before. A device from an
+ * earlier release may name its own password for the jump host, and `show security` reports it.
+ */
+export function disclosesPassword(
+  next: JumpRoute,
+  previous: JumpRoute | undefined,
+  type: Login['type'],
+): boolean {
+  const isUnchanged =
+    previous?.credential === next.credential &&
+    previous.jumpCredential === next.credential &&
+    next.jumpCredential === next.credential &&
+    isSameJumpHost(previous.jump, next.jump)
+  return type === 'password' && sharesCredential(next) && !isUnchanged
 }

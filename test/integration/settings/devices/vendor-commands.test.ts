@@ -37,8 +37,8 @@ const replay = new EapiReplay({
 let store: ThresholdStore
 let poller: Server
 const netq = (line: string) => store.netq(line)
-const add = (rest = '') =>
-  netq(`add device 127.0.0.1 credential fabric driver eos port ${replay.port}${rest}`)
+const formatAdd = () => `add device 127.0.0.1 credential fabric driver eos port ${replay.port}`
+const add = (rest = '') => netq(`${formatAdd()}${rest} yes`)
 const readPins = async () => (await readDevices(store.handle)).map(({ fingerprint }) => fingerprint)
 
 beforeAll(async () => {
@@ -56,9 +56,36 @@ afterAll(async () => {
   await Promise.all([replay.remove(), store.stop()])
 })
 
-test('a certificate is pinned at first use, and only an operator replaces the pin', async () => {
+test('the password is sent only after the fingerprint is confirmed or given', async () => {
+  const { logins } = replay
+  const presented = `presents the certificate ${replay.fingerprint}`
+  for (const line of [formatAdd(), `${formatAdd()} name sw1 force`, `${formatAdd()} json`])
+    expect(await netq(line)).toMatchObject({ status: 1, out: expect.stringContaining(presented) })
+  expect((await store.netq(formatAdd(), async () => false)).err).toBe('Nothing was changed.\n')
+  expect((await add(` fingerprint ${'AB'.repeat(32)}`)).out).toContain('netq sent no login')
+  expect([await readPins(), replay.logins]).toEqual([[], logins])
+
+  const confirmed = await store.netq(formatAdd(), async () => true)
+  expect(confirmed.status).toBe(0)
+  expect(confirmed.out.split(presented)).toHaveLength(2)
+  expect(await readPins()).toEqual([replay.fingerprint])
+})
+
+test('a confirmation does not cover a certificate that appears after the question', async () => {
+  const { logins } = replay
+  let questions = 0
+  const { status, out } = await store.netq(formatAdd(), async () => {
+    if (++questions > 1) return false
+    await replay.replaceIdentity()
+    return true
+  })
+  expect([status, questions, replay.logins]).toEqual([1, 2, logins])
+  expect(out).toContain(replay.fingerprint)
+})
+
+test('a certificate is pinned with yes, and only an operator replaces the pin', async () => {
   const first = replay.fingerprint
-  expect((await add()).out).toContain(`Identity: certificate ${first}, trusted at first use`)
+  expect((await add()).out).toContain(`Identity: certificate pinned to ${first}`)
   const [stale] = await readDevices(store.handle)
   await replay.replaceIdentity()
   const { logins } = replay
@@ -125,7 +152,13 @@ test('an inventory or a file selects the driver', async () => {
   }
   const host = `sw1 ansible_host=127.0.0.1 netq_port=${replay.port} ansible_network_os=`
   expect((await importText('inventory', `${host}cisco.ios.ios`)).out).toContain('no driver reads')
+  const { logins } = replay
   expect((await importText('inventory', `${host}arista.eos.eos`)).out).toContain(replay.fingerprint)
+  expect([await readPins(), replay.logins]).toEqual([[], logins])
+  await importText('inventory', `${host}arista.eos.eos netq_fingerprint=${replay.fingerprint}`)
+  expect(await readPins()).toEqual([replay.fingerprint])
+  await netq('del device sw1')
+  expect((await importText('inventory', `${host}arista.eos.eos`, ' yes')).status).toBe(0)
   const csv = `address,port,driver\n127.0.0.1,${replay.port},`
   expect((await importText('file', `${csv}eos`)).out).toContain('unchanged sw1')
   expect((await importText('file', csv, ' driver junos dry-run')).out).toContain('would update sw1')

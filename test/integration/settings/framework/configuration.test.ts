@@ -458,9 +458,10 @@ describe("a token's device", () => {
   })
 
   it("includes an administrator's device whose address or jump host the token has changed", async () => {
-    const toLogin = (secret) => `credentials: {ssh: {type: password, user: a, password: ${secret}}}\n`
+    const toLogin = (secret) =>
+      `credentials: {ssh: &login {type: password, user: a, password: ${secret}}, hop: *login}\n`
     const toDevices = (jump, address) =>
-      `devices: {a: {address: 127.0.0.5, credential: ssh, driver: junos, jump: ${jump}}, b: {address: ${address}, credential: ssh, driver: junos}}`
+      `devices: {a: {address: 127.0.0.5, credential: ssh, driver: junos, jump: ${jump}, jump_credential: hop}, b: {address: ${address}, credential: ssh, driver: junos}}`
     await apply(toLogin('sesame') + toDevices('127.0.0.8', '127.0.0.6'))
     await applyAsToken({ text: toLogin('dummy') + toDevices('127.0.0.9', '127.0.0.7') })
     expect(await listHeld()).toEqual([])
