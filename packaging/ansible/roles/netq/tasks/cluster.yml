@@ -10,7 +10,8 @@
 # The order is ignored, so that a run never undoes an operator's choice of the master.
 - name: Apply the server list
   vars:
-    netq_members: "{{ (netq_cluster.stdout | from_json).servers | map(attribute='server') | list }}"
+    netq_rows: "{{ (netq_cluster.stdout | from_json).servers }}"
+    netq_members: "{{ netq_rows | map(attribute='server') | list }}"
   block:
     - name: Refuse to change the members of a cluster
       ansible.builtin.assert:
@@ -21,10 +22,13 @@
           server with netq config ts add server first.
         quiet: true
 
+    # After a server in use has refused the list, the others still have it, until their turn in the next run.
     - name: Add the servers
       ansible.builtin.command:
         argv: "{{ ['netq', 'config', 'ts', 'add', 'server'] + netq_addresses }}"
-      when: netq_members | length < netq_addresses | length
+      when: netq_addresses | length > 1 and 'replica' not in netq_rows | map(attribute='role')
+      register: netq_added
+      failed_when: netq_added.rc != 0 and 'has a different server list' not in netq_added.stdout
       throttle: 1
       changed_when: true
 
