@@ -127,7 +127,9 @@ function defineTests() {
     await expectSuccess(
       server.engine.docker('build', file, '--target=agent', '--tag=netq-agent', ...args, ROOT),
     )
-    const options = `--detach --network=host --cap-add=NET_ADMIN --volume=${run}:/host/run:ro --env=NETQ_SERVERS=${server.address} --env=NETQ_ENROLLMENT_TOKEN=${token}`
+    const shown = await server.run(`netq config ts show server ${server.address}`)
+    const [, fingerprint] = /^Fingerprint:? +(\S+)/m.exec(shown)
+    const options = `--detach --network=host --cap-add=NET_ADMIN --volume=${run}:/host/run:ro --env=NETQ_SERVERS=${server.address} --env=NETQ_ENROLLMENT_TOKEN=${token} --env=NETQ_FINGERPRINTS=${fingerprint}`
     await expectSuccess(server.engine.docker('run', ...options.split(' '), 'netq-agent'))
     await server.waitForOutput('netq show bgp', /65002.*65003|65003.*65002/s, 120_000)
     await server.waitForOutput('netq show lldp', /swp1 .* swp2/, 120_000)

@@ -43,6 +43,8 @@ export async function configureAgent(settings: ContainerSettings, appliedPath: s
   const digest = createHash('sha256').update(args.join(' ')).digest('hex')
   if (settings.servers.length === 0 || readFileIfExists(appliedPath) === digest) return
   const { ok, output } = await runProgram(['netq', 'config', 'add', 'server', ...args])
-  if (!ok) throw new Error(`cannot apply NETQ_SERVERS: ${output}`)
+  const isUnverified = settings.agentOptions.includes('token') && !settings.fingerprints
+  const advice = isUnverified ? '\nIn a container, NETQ_ENROLLMENT_TOKEN needs NETQ_FINGERPRINTS.' : ''
+  if (!ok) throw new Error(`cannot apply NETQ_SERVERS: ${output}${advice}`)
   replaceFile(appliedPath, digest, 0o600)
 }

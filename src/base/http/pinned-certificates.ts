@@ -58,6 +58,13 @@ export class PinnedServerCertificates {
       this.log.info(`pinned certificate ${fingerprint} for ${address}, as published by the cluster`)
   }
 
+  /** Pins what an operator has verified. Throws if the file cannot be written. */
+  pin(certificates: ReadonlyMap<string, string>): void {
+    const pins = new Map([...this.readFile(), ...this.unsavedPins, ...certificates])
+    replaceFile(this.file, [...pins].map((line) => `${line.join(' ')}\n`).join(''))
+    this.unsavedPins.clear()
+  }
+
   /** Returns true if any of the servers presented a certificate that does not match its pin. */
   hasRejectedAny(addresses: readonly string[]): boolean {
     return addresses.some((address) => this.rejected.has(address))
@@ -82,10 +89,8 @@ export class PinnedServerCertificates {
   }
 
   private savePins(certificates: ReadonlyMap<string, string>): void {
-    const pins = new Map([...this.readFile(), ...this.unsavedPins, ...certificates])
     try {
-      replaceFile(this.file, [...pins].map((line) => `${line.join(' ')}\n`).join(''))
-      this.unsavedPins.clear()
+      this.pin(certificates)
     } catch (error) {
       for (const [address, fingerprint] of certificates) this.unsavedPins.set(address, fingerprint)
       this.log.warning(

@@ -35,6 +35,7 @@ import {
   readLocalAgentState,
   toAgentStateJson,
 } from './agent-status.ts'
+import { confirmPins, listUnpinnedServers, parsePins, type ServerPins, savePins } from './server-trust.ts'
 
 type AgentConfig = NetqConfig['agent']
 
@@ -217,39 +218,62 @@ export const addAgentServers: CommandHandler = async (args, context) => {
       'invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq add enrollment-token <name>',
     )
   }
-  const options = Object.entries({ port, vrf, token }).filter(([, value]) => value !== undefined)
-  const words = [...validation.addresses, ...options.flat()]
-  const desired = { servers: validation.addresses, ...(port && { port }), ...(vrf && { vrf }) }
-  return updateServers(context, `config add server ${words.join(' ')}`, desired, token)
+  const { addresses } = validation
+  const { fingerprints: fingerprint } = args
+  const given = typeof fingerprint === 'string' ? parsePins(addresses, fingerprint) : undefined
+  const options = Object.entries({ port, vrf, token, fingerprint }).filter(([, value]) => value !== undefined)
+  const words = [...addresses, ...options.flat(), ...(args.yes ? ['yes'] : [])]
+  const paths = getNodePaths(context)
+  requireRoot(paths, `config add server ${words.join(' ')}`)
+  const desired = { servers: addresses, ...(port && { port }), ...(vrf && { vrf }) }
+  const hasToken = token !== undefined || existsSync(paths.agentToken)
+  const unverified = hasToken && !given && !args.yes ? listUnpinnedServers(paths, addresses) : []
+  if (token !== undefined) {
+    const route = { port: port ?? 6379, vrf: vrf ?? 'default' }
+    const pins = given ?? (await confirmPins(unverified, route, context.io))
+    return updateServers(context, desired, { token, pins })
+  }
+  // Of a cluster that the agent knows, a pinned server publishes the pins of the others.
+  const dropsToken = unverified.length === addresses.length
+  return updateServers(context, desired, { pins: given, dropsToken })
 }
 
-export const deleteAgentServers: CommandHandler = (_args, context) =>
-  updateServers(context, 'config del server', {})
+export const deleteAgentServers: CommandHandler = (_args, context) => {
+  requireRoot(getNodePaths(context), 'config del server')
+  return updateServers(context, {}, { dropsToken: true })
+}
+
+interface ServerTrust {
+  readonly token?: string
+  readonly pins?: ServerPins | undefined
+  /** Deletes the stored enrollment token, which was meant for other servers. */
+  readonly dropsToken?: boolean
+}
 
 async function updateServers(
   context: CommandContext,
-  command: string,
   desired: AgentServers,
-  token?: string,
+  { token, pins, dropsToken }: ServerTrust,
 ): Promise<number> {
   const { io } = context
   const paths = getNodePaths(context)
-  requireRoot(paths, command)
   let changed: boolean
   // Stage the token first and publish it last, so that a full disk cannot leave a partial change.
   const stagedToken = `${paths.agentToken}.new`
   try {
     if (token !== undefined) replaceFile(stagedToken, `${token}\n`, SECRET_FILE_MODE)
+    if (pins) savePins(paths, pins)
     changed = await writeAgentServers(paths, desired)
   } catch (error) {
     rmSync(stagedToken, { force: true })
     return fail(io, formatWriteError(error, paths))
   }
   if (token !== undefined) commitTempFile(stagedToken, paths.agentToken)
-  if (desired.servers === undefined) {
-    rmSync(paths.agentToken, { force: true })
-    if (!changed) await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
-  }
+  if (dropsToken) rmSync(paths.agentToken, { force: true })
+  if (dropsToken && desired.servers)
+    await io.out('Removed the enrollment token of the previous servers. To use it again, give `token`.\n')
+  if (desired.servers === undefined && !changed)
+    await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
   const services = createSupervisor(paths)
   // On a node, netqd relays `netq show` to the servers, and reads their addresses only at startup.
   const hasNetqd = (await services.running('netqd')) !== undefined

@@ -119,17 +119,20 @@ function runOnNode(name: keyof typeof import('./agent-config.ts')) {
 
 const nodeCommands: readonly CliCommand[] = [
   {
-    usage: 'config add server <server>... [port <1025-65535>] [vrf <vrf>] [token <token>]',
+    usage:
+      'config add server <server>... [port <1025-65535>] [vrf <vrf>] [token <token>] [fingerprint <fingerprints>] [yes]',
     displayUsage: [
       'config add server <s1> <s2> <s3> [vrf <vrf>]',
       'config add server <ip> [port <1025-65535>] [vrf <vrf>]',
-      'config add server <server>... token <token>',
+      'config add server <server>... token <token> [fingerprint <fingerprints>] [yes]',
     ],
     summary: 'Set the telemetry servers that this agent reports to',
     values: {
       server: 'IP address of a standalone server, or all three addresses of a cluster',
       vrf: 'VRF name, up to 15 characters (default: the default VRF)',
       token: 'enrollment token, if required for new hosts',
+      fingerprints:
+        "the servers' fingerprints, in their order and separated by commas (default with a token: netq shows the new ones, and asks)",
     },
     examples: ['netq config add server 10.0.0.5 10.0.0.6 10.0.0.7'],
     ...runOnNode('addAgentServers'),

@@ -88,11 +88,13 @@ describe('netq config add server', () => {
       status: 1,
       err: 'netq: invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq add enrollment-token <name>\n',
     })
-    expect(await netq('config', 'add', 'server', ...cluster, 'token', 'enrol_x')).toMatchObject({ status: 0 })
+    const pins = cluster.map((_, index) => Array(32).fill(`A${index}`).join(':')).join()
+    const trusted = ['token', 'enrol_x', 'fingerprint', pins]
+    expect(await netq('config', 'add', 'server', ...cluster, ...trusted)).toMatchObject({ status: 0 })
     expect(readFileSync(paths.agentToken, 'utf8')).toBe('enrol_x\n')
     expect(statSync(paths.agentToken).mode & 0o777).toBe(0o600)
     expect(readConfig()).not.toContain('enrol_x')
-    await netq('config', 'add', 'server', '10.0.0.9')
+    await netq('config', 'add', 'server', '10.0.0.5', '10.0.0.6', '10.0.0.9')
     expect(existsSync(paths.agentToken)).toBe(true)
     await netq('config', 'del', 'server')
     expect(existsSync(paths.agentToken)).toBe(false)
@@ -157,7 +159,7 @@ describe('netq config add server', () => {
     checkout.write('root/var/lib/netq/agent/token', 'enrol_x\n')
     for (const words of [
       ['del', 'server'],
-      ['add', 'server', ...cluster, 'token', 'enrol_y'],
+      ['add', 'server', ...cluster, 'token', 'enrol_y', 'yes'],
     ]) {
       expect((await netq('config', ...words)).err).toContain('Nothing was changed.')
       expect(readFileSync(paths.agentToken, 'utf8')).toBe('enrol_x\n')

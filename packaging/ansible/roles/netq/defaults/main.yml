@@ -4,6 +4,7 @@ netq_package_dir: "{{ role_path }}/../../../../dist/deb"
 netq_server_group: netq_servers
 netq_vrf: default
 netq_enrollment_token: ""
+netq_fingerprints: []
 netq_api_token: ""
 netq_administrators: []
 netq_operators: []

@@ -47,15 +47,31 @@
     netq_command: "{{ ['netq', 'config', 'add', 'server'] + netq_addresses }}"
     netq_vrf_option: "{{ ['vrf', netq_vrf] if netq_vrf != 'default' else [] }}"
     netq_token_option: "{{ ['token', netq_enrollment_token] if netq_enrollment_token else [] }}"
+    netq_needs_change: >-
+      {{ netq_config.servers | map(attribute='server') | sort != netq_wanted
+      or netq_config.servers[0].vrf != netq_vrf
+      or (netq_token_option | length > 0 and netq_config.agent.get('state') == 'refused') }}
   block:
-    - name: Configure the agent
+    # The node gives the token only to the servers that Ansible itself has reached.
+    - name: Read the fingerprints of the servers
       ansible.builtin.command:
-        argv: "{{ netq_command + netq_vrf_option + netq_token_option }}"
+        argv: [netq, config, ts, show, server, "{{ netq_addresses[netq_server_hosts.index(item)] }}"]
+      loop: "{{ netq_server_hosts }}"
+      delegate_to: "{{ item }}"
+      register: netq_shown
+      when: netq_needs_change | bool and netq_token_option | length > 0 and netq_fingerprints | length == 0
+      changed_when: false
+      failed_when: netq_shown.stdout is not search('(?m)^Fingerprint')
+
+    - name: Configure the agent
+      vars:
+        netq_text: "{{ netq_shown.results | selectattr('stdout', 'defined') | map(attribute='stdout') | join(' ') }}"
+        netq_pins: "{{ netq_fingerprints or netq_text | regex_findall('(?m)^Fingerprint:? +([0-9A-F:]+)') }}"
+        netq_pin_option: "{{ ['fingerprint', netq_pins | join(',')] if netq_pins else [] }}"
+      ansible.builtin.command:
+        argv: "{{ netq_command + netq_vrf_option + netq_token_option + netq_pin_option }}"
       register: netq_configured
-      when: >-
-        netq_config.servers | map(attribute='server') | sort != netq_wanted
-        or netq_config.servers[0].vrf != netq_vrf
-        or (netq_token_option | length > 0 and netq_config.agent.get('state') == 'refused')
+      when: netq_needs_change | bool
       no_log: "{{ netq_enrollment_token | length > 0 }}"
       changed_when: true
 
