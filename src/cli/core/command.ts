@@ -3,6 +3,7 @@ import { findPlaceholderHelp, type PlaceholderHelp } from '../../base/grammar/pl
 import type { AdminRoute } from '../../base/protocol/route.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
+import { readSecretReferences, requireResolvedArguments, type SecretArguments } from './secret-arguments.ts'
 import type { CliTargets } from './target-servers.ts'
 
 /** The environment in which a command runs. */
@@ -77,6 +78,8 @@ type DaemonCommand = Extract<CliCommand, { request: unknown }>
 interface AdminCommandSpec
   extends Omit<DaemonCommand, 'usage' | 'handledBy' | 'queryName' | 'needsConfirmation' | 'request'> {
   readonly route: AdminRoute
+  /** These arguments may be a file reference, and no other reference. */
+  readonly secrets?: SecretArguments
   /** Builds the request body. Undefined properties are not sent, and `yes` and `json` are added. */
   body?(args: QueryArguments): object
 }
@@ -86,14 +89,23 @@ export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 
 /** All but the `show` commands mutate by default. Those that accept `yes` ask for confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
-  return Object.entries(specs).map(([usage, { route, body, displayUsage, ...spec }]) => ({
+  return Object.entries(specs).map(([usage, { route, body, displayUsage, secrets, ...spec }]) => ({
     mutates: !/^(config ts )?show /.test(usage),
     ...spec,
     usage: `${usage} [json]`,
     ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),
     handledBy: 'cts-auth',
     needsConfirmation: usage.includes('[yes') && !spec.confirmsFingerprints,
-    request: (args) => ({ path: route.path, body: { yes: args.yes, ...body?.(args), json: args.json } }),
+    ...(secrets && {
+      async readInput(args: QueryArguments, io: CommandIo) {
+        const input = await spec.readInput?.(args, io)
+        return { ...input, ...readSecretReferences(secrets, { ...args, ...input }) }
+      },
+    }),
+    request(args) {
+      if (secrets) requireResolvedArguments(secrets, args)
+      return { path: route.path, body: { yes: args.yes, ...body?.(args), json: args.json } }
+    },
   }))
 }
 

@@ -36,3 +36,6 @@ export function readKeyBytes(path: string): Buffer {
 }
 
 export const readKeyFile = (path: string): string => decodeUserText(readKeyBytes(path))
+
+/** The line break that ends a file of one line is no part of the secret. */
+export const readSecretFile = (path: string): string => readKeyFile(path).replace(/^(.*)\r?\n$/, '$1')

@@ -6,11 +6,14 @@ import type { CommandContext } from './command.ts'
 import { runRemoteCommand } from './remote-command.ts'
 
 /** Runs a command line without `netq`, and resolves to its exit status. */
-export function runSubcommand(words: readonly string[], context: CommandContext): Promise<number> {
+export async function runSubcommand(words: readonly string[], context: CommandContext): Promise<number> {
   const found = findCommand(context.commands, words)
   if ('problem' in found) throw new UserError(found.problem)
   const { command, args } = found
-  return 'run' in command ? command.run(args, context) : runRemoteCommand(command, args, context)
+  if ('run' in command) return command.run(args, context)
+  // A console user must not have this process read a file.
+  const input = context.session === undefined ? await command.readInput?.(args, context.io) : undefined
+  return runRemoteCommand(command, { ...args, ...input }, context)
 }
 
 export async function captureCommand(

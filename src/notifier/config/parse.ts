@@ -20,6 +20,7 @@ import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { applyDefaultProxy } from '../channels/index.ts'
 import type { FilterRule } from '../definitions/notifications.ts'
 import { type Silence, toSilence } from '../definitions/silence.ts'
+import { findUnresolvedSecrets } from './unresolved-secrets.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
@@ -67,6 +68,16 @@ export async function parseNotifierSections(
     settings: toSettings(result.data),
     warnings: [...file.warnings, ...listRuleIssues(file)].map(formatIssue),
   }
+}
+
+/** Throws a configuration error if a valid netq.yml has a new secret that is an unresolved reference. */
+export async function requireResolvedSecrets(
+  text: string,
+  path: string,
+  stored: NotifierSections,
+): Promise<void> {
+  const issues = findUnresolvedSecrets((await parseNotifierFile(path, text)).file, stored)
+  if (issues.length > 0) throw new ConfigError(issues)
 }
 
 async function parseNotifierFile(path: string, text: string) {

@@ -18,6 +18,7 @@ import {
   type NotifierSettings,
   parseNotifierSections,
   replaceNotifierSections,
+  requireResolvedSecrets,
 } from '../config/parse.ts'
 import { type MasterStoreOperations, type NotifierStore, VersionConflictError } from './notifier-store.ts'
 
@@ -113,7 +114,12 @@ export class NotifierSettingsSync {
     // A missing or empty file counts as lost (e.g. to a full disk), not as a deletion of the settings.
     const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
     if (action === 'agree') this.saveSyncedDigest(file)
-    if (action === 'publish') await publish(file)
+    if (action === 'publish') {
+      // A store that has lost its settings gets back those that this server has synchronized before.
+      if (toDigest(file) !== localState.agreed)
+        await requireResolvedSecrets(localState.file, this.paths.netqConfig, JSON.parse(shared || '{}'))
+      await publish(file)
+    }
     try {
       if (action === 'conflict') this.saveConflictingFile()
       if (action === 'conflict' || action === 'adopt') await this.write(shared!)

@@ -79,6 +79,9 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
       examples: [`netq add credential campus ${type} ${login.example}`.trim()],
       ...(files.length > 0 && { readsFile: true as const }),
       readInput: readSecrets,
+      secrets: Object.fromEntries(
+        values.flatMap(([name, { secret }]) => (secret ? [[name, secret.prompt.toLowerCase()]] : [])),
+      ),
       route: addCredentialRoute,
       body: (args) => ({
         name: args.name,

@@ -4,6 +4,7 @@ import { formatEndpoint, parseEndpoint } from '../../base/text/net/endpoint.ts'
 import { parseDuration, parseEndTime } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readCaFile } from '../../cli/core/pem-files.ts'
+import type { SecretArguments } from '../../cli/core/secret-arguments.ts'
 import { FILTER_RULE_KEYS, SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import {
   explainRoutingRoute,
@@ -53,9 +54,18 @@ const edit = (body: (args: QueryArguments) => NotifierConfigEdit) => ({ route: e
 
 type IntegrationType = 'slack' | 'pagerduty' | 'webhook' | 'email' | 'alertmanager'
 
+const SECRET_ARGUMENTS: Readonly<Record<IntegrationType, SecretArguments>> = {
+  slack: { url: 'webhook URL' },
+  pagerduty: { 'access-key': 'access key', 'integration-key': 'integration key' },
+  webhook: { url: 'URL', secret: 'secret' },
+  email: { password: 'password' },
+  alertmanager: { password: 'password', token: 'token' },
+}
+
 /** @param toKeys maps the arguments to the integration's keys in netq.yml */
 const addIntegration = (type: IntegrationType, toKeys: (args: QueryArguments) => object) => ({
   fileOption: CA,
+  secrets: SECRET_ARGUMENTS[type],
   ...edit((args) => {
     const keys = {
       ...toKeys(args),

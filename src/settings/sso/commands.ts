@@ -46,6 +46,7 @@ export const ssoCommands: AdminCommandSpecs = {
       const [secret] = await io.readSecrets(['Client secret (empty to keep the current one): '])
       return secret ? { secret } : {}
     },
+    secrets: { secret: 'client secret' },
     route: setSsoRoute,
     body: (args) => ({
       issuer: args.issuer,

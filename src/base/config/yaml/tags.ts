@@ -40,6 +40,17 @@ export function findIgnoredTags(document: Document.Parsed): YamlProblem[] {
   return warnings
 }
 
+/** Lists the texts after a tag that stands for another value. Ansible's `!unsafe` only marks a literal. */
+export function listTaggedTexts(document: Document.Parsed): Set<string> {
+  const texts = new Set<string>()
+  yaml.visit(document, {
+    Scalar(_, { tag, source, value }) {
+      if (tag?.startsWith('!') && !['!', '!unsafe'].includes(tag)) texts.add(source ?? String(value))
+    },
+  })
+  return texts
+}
+
 export function describeIgnoredTag(tag: string, offset: number): YamlProblem {
   const message = `the tag ${tag} is ignored, and the value after it is used as written. Remove the tag, or replace both with the real value`
   return { offset, message }

@@ -2,7 +2,7 @@ import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { attempt } from '../../../base/attempt.ts'
 import type { AdminCommandSpecs } from '../../../cli/core/command.ts'
-import { readKeyFile } from '../../../cli/core/key-files.ts'
+import { readSecretFile } from '../../../cli/core/key-files.ts'
 import { readUpload } from '../../../cli/core/user-files.ts'
 import { type ApplyRequest, MAX_CONFIGURATION_BYTES, SECRET_REFERENCE_PATTERN } from '../configuration.ts'
 import { applyConfigurationRoute, exportConfigurationRoute } from '../routes.ts'
@@ -16,8 +16,7 @@ function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 
     if (secrets.has(reference)) continue
     if (source === 'file') {
       const path = resolve(directory, name)
-      // The line break that ends a file of one line is no part of the secret.
-      secrets.set(reference, readKeyFile(path).replace(/^(.*)\r?\n$/, '$1'))
+      secrets.set(reference, readSecretFile(path))
       // A link with a harmless name may lead to any file. A pipe has no real path.
       paths.set(
         reference,

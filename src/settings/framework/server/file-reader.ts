@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
+import { listTaggedTexts } from '../../../base/config/yaml/tags.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -13,6 +14,7 @@ import {
 } from '../../../base/config/yaml-validation.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { isJsonObject } from '../../../base/text/parse/json.ts'
+import { describeUnresolvedSecret } from '../../../base/text/parse/unresolved-secrets.ts'
 import {
   type ApplyRequest,
   isSecretReference,
@@ -23,7 +25,6 @@ import { getErrorField } from '../field-errors.ts'
 import { documentSchema, isList, replaceSecrets, toFields, versionSchema } from './document.ts'
 import { describeRefusal, type PlanContext, refuse, type Section } from './section.ts'
 import { SECTIONS } from './sections.ts'
-import { describeUnresolvedSecret } from './unresolved-secrets.ts'
 
 const MAX_REPORTED_ISSUES = 100
 /** The YAML library needs over 1 KB for each key, and the worker that plans has 512 MiB. */
@@ -37,6 +38,7 @@ export class ConfigurationReader {
   private readonly file: ParsedYamlFile
   private readonly request: ApplyRequest
   private readonly secrets: ReadonlyMap<string, string>
+  private readonly taggedTexts: ReadonlySet<string>
   private readonly issues: ConfigIssue[] = []
   private readonly doubts: string[] = []
   /** By section and name. */
@@ -50,6 +52,7 @@ export class ConfigurationReader {
     this.file = file
     this.request = request
     this.secrets = new Map(request.secrets)
+    this.taggedTexts = listTaggedTexts(file.document)
   }
 
   /** Throws ConfigError unless the request has a document with known sections. */
@@ -177,8 +180,9 @@ export class ConfigurationReader {
   }
 
   private checkSecret(section: Section, name: string, key: string, secret: string): string {
-    const doubt = describeUnresolvedSecret(secret)
-    if (doubt) this.warn(section, name, key, `${key ? `\`${key}\`` : 'its value'} ${doubt}`)
+    const problem = describeUnresolvedSecret(secret, this.taggedTexts.has(secret))
+    const subject = key ? `\`${key}\`` : 'its value'
+    if (problem) this.report(section, name, `${subject} ${problem}`, key || undefined, key ? [key] : [])
     return secret
   }
 
@@ -193,16 +197,21 @@ export class ConfigurationReader {
     const plain = JSON.stringify(replaceSecrets(section, written, () => ''))
     if (plain.match(SECRET_REFERENCE_PATTERN))
       refuse('only a secret can be a reference. Write the value itself')
+    const issueCount = this.issues.length
     const value = replaceSecrets(section, written, (key, text) => {
       if (typeof text !== 'string') return text
-      if (!text.startsWith('${')) return this.checkSecret(section, name, key, text)
-      if (!isSecretReference(text)) refuse(`write a reference as \${env:NAME} or \${file:PATH}`)
-      if (this.secrets.has(text))
-        return this.checkSecret(section, name, key, this.resolve(text, `${section.key} ${name}`, key))
+      if (text.startsWith('${') && !describeUnresolvedSecret(text))
+        refuse(`write a reference as \${env:NAME} or \${file:PATH}`)
+      if (!isSecretReference(text)) return this.checkSecret(section, name, key, text)
+      if (this.secrets.has(text)) {
+        const secret = this.resolve(text, `${section.key} ${name}`, key)
+        return text.startsWith('${file:') ? secret : this.checkSecret(section, name, key, secret)
+      }
       this.listed.get(`${section.key} ${name}`)!.hasSecrets = false
       this.keptReferences.add(text)
       return toFields(stored)[key] ?? refuse(`${text} is not set, and no such secret is stored`)
     })
+    if (this.issues.length > issueCount) return undefined
     if (isDeepStrictEqual(value, stored)) return stored
     // A schema does not see this key.
     if (name === '__proto__' || Object.hasOwn(toFields(value), '__proto__'))

@@ -14,12 +14,14 @@ import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
 import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/notifier-store.ts'
 import {
   decideSyncAction,
   NotifierSettingsSync,
   readNotifierSettings,
+  serializeSections,
 } from '../../../../src/notifier/store/settings-sync.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
@@ -63,6 +65,39 @@ describe('NotifierSettingsSync', () => {
   test('uses the default filter and creates no file without settings', async () => {
     expect(await sync(0)).toEqual(['default'])
     expect(readdirSync(dirname(servers[0]!.paths.netqConfig))).toEqual([])
+  })
+
+  const toMail = (password: string) =>
+    `notifier-integrations:\n  - name: mail\n    type: email\n    server: localhost\n    from: a@example.net\n    to: [b@example.net]\n    user: netq\n    password: ${password}\n`
+  const readChannels = async () => (await readNotifierSettings(store)).integrations
+
+  test.each(['$MAIL', '"{{ mail }}"', '!secret mail', '!Ref mail', `\${file:/etc/mail}`])(
+    'refuses the new password %s, and keeps the stored one',
+    async (password) => {
+      write(0, toMail('sesame'))
+      await sync(0)
+      write(0, toMail(password))
+      await sync(0)
+      expect(servers[0]!.keeper.errors).toEqual([expect.stringMatching(/line 8: `password` .*file:PATH/)])
+      expect(await readChannels()).toMatchObject([{ password: 'sesame' }])
+    },
+  )
+
+  test.each([
+    ['$MAIL', '$MAIL'],
+    ['!secret mail', 'mail'],
+  ])('keeps the password %s that 0.5.0 stored, through edits and a lost store', async (written, password) => {
+    const { sections } = await parseNotifierSections(toMail(written), 'netq.yml')
+    await (await open()).publish(0, serializeSections(sections))
+    await sync(1)
+    write(0, toMail(written))
+    await sync(0)
+    write(0, toMail(written) + filters('a'))
+    expect([await sync(0), await sync(1)]).toEqual([['a'], ['a']])
+    await redis.admin.del(buildStoreKeys(redis.secrets.prefix).settings)
+    await sync(0)
+    expect(servers.flatMap(({ keeper }) => keeper.errors)).toEqual([])
+    expect(await readChannels()).toMatchObject([{ password }])
   })
 
   test('propagates an edit and keeps the other sections and comments of the file', async () => {

@@ -67,6 +67,13 @@ describe('credentials', () => {
     expect((await netq('del credential core')).err).toContain('Unknown credential core')
   })
 
+  test('take a secret of any form from a file', async () => {
+    const path = join(store.paths.root, 'community')
+    writeFileSync(path, '$ecret\n')
+    await netq(`add credential campus snmp-v2c community \${file:${path}}`)
+    expect(await readCredentials(store.handle)).toMatchObject([{ login: { community: '$ecret' } }])
+  })
+
   test.each([
     [
       `add credential x snmp-v3 user u auth sha ${SECRET} privacy des ${SECRET}`,
@@ -76,6 +83,12 @@ describe('credentials', () => {
     [`add credential x snmp-v3 user u auth ${SECRET} sha256-12`, 'auth protocol must be one of md5'],
     [`add credential x snmp-v2c community ${SECRET.repeat(30)}`, 'community must be 1 to 255 characters'],
     ['add credential x snmp-v3 user u auth sha Tr0ub', 'passphrase must be 8 to 255 characters'],
+    [`add credential x snmp-v2c community $${SECRET}`, 'the community looks like a variable'],
+    [`add credential x password enable {{${SECRET}}} user u pw`, 'the enable secret looks like a variable'],
+    [
+      `add channel pagerduty x api-integration-key \${${SECRET}}`,
+      'the integration key looks like a variable',
+    ],
     [`add credential x/y snmp-v2c community ${SECRET}`, 'A credential name must be'],
     [`add credential x snmp-v2c community ${SECRET} extra`, 'word 7 after netq is not valid: expected json'],
     [`add credential x snmp-v2c community -${SECRET}`, 'omit it and netq asks for it'],

@@ -234,14 +234,20 @@ describe('a file as people write it', () => {
   it.each([
     ['ENC[AES256_GCM,data:c2VzYW1l,type:str]', 'looks encrypted'],
     ['$ANSIBLE_VAULT;1.1;AES256', 'looks encrypted'],
-    [`ex${toReference('REST')}`, 'has a reference inside it'],
+    [`ex${toReference('REST')}`, 'has a reference that netq does not resolve'],
     ['{{ vault_community }}', 'looks like a variable or a template'],
-  ])('is warned of the secret %s, also if a reference leads to it', async (secret, doubt) => {
+  ])('is refused with the secret %s, unless a file has it', async (secret, problem) => {
     const toFile = (value) => `credentials:\n  new: {type: snmp-v2c, community: '${value}'}`
-    const warning = `Warning: f.yml, line 2: credentials new: \`community\` ${doubt}`
-    expect(await dryRun(toFile(secret))).toContain(warning)
-    const reference = toReference('COMMUNITY')
-    expect(await dryRun(toFile(reference), { secrets: [[reference, secret]] })).toContain(warning)
+    const error = `f.yml, line 2: credentials new: \`community\` ${problem}`
+    await expect(dryRun(toFile(secret))).rejects.toThrow(error)
+    const variable = toReference('COMMUNITY')
+    await expect(dryRun(toFile(variable), { secrets: [[variable, secret]] })).rejects.toThrow(error)
+    const file = `\${file:community}`
+    await apply(toFile(file), { secrets: [[file, secret]] })
+    expect(await readCredentials(handle)).toContainEqual(
+      expect.objectContaining({ login: { type: 'snmp-v2c', community: secret } }),
+    )
+    expect(await apply(await formatDocument(await exportNow()))).toContain('Nothing to change')
   })
 
   it.each([
@@ -359,17 +365,26 @@ describe('the difference', () => {
     expect(JSON.stringify(result)).not.toContain('sesame')
   })
 
-  it.each(['$sesame', '"{{ sesame }}"', '$(cat sesame)', '"%sesame%"', `a\${sesame}`])(
-    'warns that the secret %s is stored as written',
-    async (secret) => {
-      const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
-      const output = await apply(text)
-      expect(output).toContain('Warning: f.yml, line 4: credentials new: `community` looks like a variable')
-      expect(output).not.toContain('sesame')
-    },
-  )
+  it.each([
+    ...['$sesame', '"{{ sesame }}"', '$(cat sesame)', '"%sesame%"', `a\${sesame}`, `\${sesame}`],
+    ...['!secret sesame', '!vault |\n      sesame', '!Ref sesame', '!env_var "sesame"'],
+  ])('refuses the secret %s, without repeating it', async (secret) => {
+    const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
+    const { message } = await plan({ text }).catch((error) => error)
+    expect(message).toMatch(/^f.yml, line 4: credentials new: `community` .* give \$\{file:PATH\}$/)
+    expect(message).not.toContain('sesame')
+  })
 
-  it('does not warn of a secret that only has a dollar sign', async () => {
+  it('refuses a tag behind an alias, and a variable in a form', async () => {
+    const text = 'x-a: &a !secret mail\ncredentials: {new: {type: snmp-v2c, community: *a}}'
+    await expect(plan({ text })).rejects.toThrow('`community` has a YAML tag')
+    const value = { type: 'snmp-v2c', community: '$NAME' }
+    await expect(plan({ do: 'add', what: 'credentials', name: 'new', value })).rejects.toMatchObject({
+      issues: [{ field: 'community' }],
+    })
+  })
+
+  it('accepts a secret that only has a dollar sign', async () => {
     expect(await apply('credentials: {new: {type: snmp-v2c, community: pa$$word}}')).not.toContain('Warning')
   })
 })
