@@ -22,7 +22,6 @@ import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
-import { logins } from './logins.ts'
 import { outages } from './outages.ts'
 import { probes } from './probes.ts'
 import { prometheus } from './prometheus.ts'
@@ -38,7 +37,6 @@ import { sockets } from './sockets.ts'
 import { stanford } from './stanford.ts'
 import { takeover } from './takeover.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
-import { tls } from './tls.ts'
 import { topology } from './topology.ts'
 import { traceHistory } from './trace-history.ts'
 import { watchLab } from './watch-lab.ts'
@@ -56,7 +54,6 @@ const benches: Record<string, Bench> = {
   scale,
   'large-queries': largeQueries,
   reconnect,
-  logins,
   'large-fabric': largeFabric,
   agent,
   relay,
@@ -66,7 +63,6 @@ const benches: Record<string, Bench> = {
   devices,
   'full-table': fullTable,
   cli,
-  tls,
   history,
   outages,
   'trace-history': traceHistory,

@@ -121,7 +121,19 @@ export async function measureRate(agents: readonly AgentGroup[], servers: Readon
  */
 async function measureRawRate(host: string, clients: number, value: string, guess: number): Promise<number> {
   const requests = Math.max(100_000, Math.round(guess * TRIAL_S))
-  const options = ['-h', host, '-p', String(REDIS_PORT), '--user', 'bench', '-a', 'none', '--csv']
+  const options = [
+    '-h',
+    host,
+    '-p',
+    String(REDIS_PORT),
+    '--user',
+    'bench',
+    '-a',
+    'none',
+    '--csv',
+    '--tls',
+    '--insecure',
+  ]
   const load = ['-c', String(clients), '-P', String(PIPELINE_DEPTH), '-n', String(requests)]
   const { stdout } = await promisify(execFile)('redis-benchmark', [
     ...[...options, ...load, 'XADD', 'bench:raw', '*', 'd', value],

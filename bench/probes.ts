@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { AGENTS_ADDRESS } from '../lab/cluster/netns.ts'
 import { readUsage } from '../lab/cluster/process-usage.ts'
+import { ANY_CERTIFICATE, deriveLabSecret } from '../lab/cluster/store-client.ts'
 import { readProbeRows, turnProbesOn } from '../lab/fabric/agent-probes.ts'
 import { LabNode } from '../lab/fabric/node.ts'
 import { until } from '../lab/util/until.ts'
@@ -74,7 +75,7 @@ export const probes: Bench = {
 }
 
 async function reportAddresses(master: string, host: string, addresses: readonly string[]): Promise<void> {
-  const redis = await connectRedis({ host: master, port: REDIS_PORT })
+  const redis = await connectRedis({ host: master, port: REDIS_PORT, ...ANY_CERTIFICATE })
   const session = new IngestSession(master, redis, host, randomUUID())
   const lines = addresses.map((address) =>
     batchLineEncoders.put(
@@ -83,7 +84,9 @@ async function reportAddresses(master: string, host: string, addresses: readonly
       JSON.stringify({ address, interface: 'eth1', vrf: 'default' }),
     ),
   )
-  await session.hello(Date.now())
+  await until(`${host} has a login`, async () =>
+    Boolean(await session.hello(Date.now(), { secret: deriveLabSecret(host) })),
+  )
   await session.push([{ prev: 0, seq: 1, time: Date.now(), payload: lines.join('\n') }], 0)
   redis.disconnect()
 }

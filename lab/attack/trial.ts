@@ -8,6 +8,7 @@ import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
 import { openAdminConnection } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { LabServer } from '../cluster/server.ts'
+import { dialLabServer } from '../cluster/store-client.ts'
 import { until } from '../util/until.ts'
 import type { WriteRecorder } from '../verify/recorder.ts'
 import { type AttackName, isLocalUserAttack } from './kinds/index.ts'
@@ -104,7 +105,7 @@ async function measureAttack(
   let refusedMs = 0
   const connecting = (async () => {
     while (!finished) {
-      const finder = new MasterFinder(cluster.addresses, REDIS_PORT)
+      const finder = new MasterFinder(cluster.addresses, REDIS_PORT, dialLabServer)
       await finder.find().then(
         ({ redis }) => {
           redis.disconnect()

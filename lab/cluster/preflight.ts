@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:net'
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import { PEER_PORT } from '../../src/cluster/definitions/peer.ts'
-import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../src/store/client/constants.ts'
 
-const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
+const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT]
 const REQUIRED_PORTS = [...STORE_PORTS, PEER_PORT, QUERY_HTTPS_PORT, HEALTH_PORT]
 
 /** Returns one message for each required port that cannot be bound. */

@@ -19,7 +19,7 @@ const TABLE_QUERIES = [
 const SETTING_QUERIES = [
   ...[
     ...['limits', 'channels', 'snapshot', 'blueprint', 'checks', 'suppression', 'api-token', 'enrollment'],
-    ...['read-access', 'clear-text', 'store-access', 'audit-syslog', 'backup-recipient', 'site', 'sso'],
+    ...['read-access', 'audit-syslog', 'backup-recipient', 'site', 'sso'],
     ...['alert-severity', 'flap-hold', 'flow-learning', 'passive-loss', 'intent', 'tca', 'trace summary'],
     ...['labels', 'silences', 'credentials', 'devices'],
   ].map((name) => `show ${name}`),

@@ -63,7 +63,6 @@ const LAST_COMMANDS = [
   'add device 127.19.0.10 credential login driver eos name sw2 port 16102 force',
   'change begin upgrade-4711 nodes leaf02 comment ticket 4711',
   'set alert-severity fixed',
-  'set store-access enrolled',
   'set flap-hold 6h',
   'set flow-learning on',
   'set passive-loss off',
@@ -90,10 +89,6 @@ async function addToken(server: ReleaseServer, command: string): Promise<string>
 }
 
 export async function applyFirstSettings(server: ReleaseServer): Promise<RecordedTokens> {
-  await until('the server is ready to refuse clear text', async () => {
-    await server.run('set clear-text refused')
-    return true
-  })
   for (const line of FIRST_COMMANDS) await server.run(line)
   await addToken(server, 'api-token contractor scope show,history expires 3650d')
   return {

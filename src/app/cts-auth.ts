@@ -1,6 +1,7 @@
 import { editLogins } from '../access/api/agent-logins.ts'
 import type { AuditRecorder } from '../access/audit/recorder.ts'
 import { AclSynchronizer } from '../access/logins/acl-synchronizer.ts'
+import { grantLogins } from '../access/logins/login-requests.ts'
 import { ReplacedServerSilencer } from '../access/logins/replaced-server.ts'
 import { tendServerAgents } from '../access/logins/server-agents.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
@@ -198,7 +199,7 @@ function startBackupLoops(
   )
 }
 
-/** Starts the loops that enforce the store-access setting, and enroll this server's agent. */
+/** Starts the loops that grant and enforce the agents' logins, and enroll this server's agent. */
 function startLoginLoops(
   deps: ClusterDaemonDeps,
   control: ControlLoop,
@@ -212,10 +213,16 @@ function startLoginLoops(
     secrets: () => controller.secrets,
   })
   startLoop(deps, 'Redis users', () => synchronizer.poll(), {
-    // The server's report shows the setting, the keys in use, and an anonymous user with the wrong rights.
-    triggers: [store.watch((keys) => [keys.logins, keys.scalarsChanged]), controller.changed],
+    // The server's report shows the keys in use, and a restart of Redis.
+    triggers: [store.watch((keys) => [keys.logins]), controller.changed],
     minPauseMs: BATCH_PAUSE_MS,
   })
+  startLoop(
+    deps,
+    'login requests',
+    () => grantLogins(observer.last?.view.mine.redis, () => local.redisWithLongTimeout()),
+    { triggers: [controller.changed] },
+  )
   const silencer = new ReplacedServerSilencer((host, server) =>
     notifier.changeWindows.openForReplacedServer(host, server),
   )

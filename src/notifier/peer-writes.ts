@@ -10,8 +10,8 @@ import type { ClusterView } from '../base/protocol/local-api.ts'
 import { NOTIFIER_USER, REDIS_PORT } from '../store/client/constants.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
+import { logInToMember, type MemberDirectory } from '../store/ingest/member-login.ts'
 import { NotifierStateFile } from './state-file.ts'
-import { logInToMember, type MemberDirectory } from './store/member-login.ts'
 import { readWriteRefusal } from './write-state.ts'
 
 /** Leaves time for the fallback to the port of replication. */
@@ -25,7 +25,6 @@ const membersSchema = z.object({
   self: z.string(),
   peers: z.array(ipSchema).max(10),
   pins: z.record(z.string(), z.string()),
-  allowsClearText: z.boolean(),
 })
 type Members = z.infer<typeof membersSchema>
 
@@ -75,8 +74,8 @@ export class PeerWriteProbe {
     const peers = formed ? servers.map(({ server }) => server).filter((server) => server !== self) : []
     // An empty replica lists no certificates.
     const isUsable = directory !== undefined && (!formed || Object.keys(directory.pins).length > 0)
-    const { pins = {}, allowsClearText = false } = (isUsable ? directory : this.members) ?? {}
-    this.members = { self, peers, pins, allowsClearText }
+    const { pins = {} } = (isUsable ? directory : this.members) ?? {}
+    this.members = { self, peers, pins }
     this.file.write(peers.length > 0 ? this.members : undefined)
   }
 

@@ -1,13 +1,14 @@
 import type { Redis } from 'ioredis'
 import { derivePollerPassword, type ServiceSecrets } from '../base/config/secrets.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import { storeAccessSetting } from '../settings/store-access/schema.ts'
 import { connectRedis } from '../store/client/connection.ts'
-import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'
+import { POLLER_USER } from '../store/client/constants.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
-import { parseCertificatePins } from '../store/ingest/cluster-info.ts'
-import { createAgentDialer, REDIS_COMMAND_TIMEOUT_MS } from '../store/ingest/dial.ts'
-import { readScalarSetting } from '../store/settings/scalar.ts'
+import { REDIS_COMMAND_TIMEOUT_MS } from '../store/ingest/dial.ts'
+import { logInToMember, readMemberDirectory } from '../store/ingest/member-login.ts'
+
+/** Allows for one lost SYN. */
+const CONNECT_TIMEOUT_MS = 1500
 
 /** A connection to the master, with what a poller needs in order to write through it. */
 export interface MasterHandle {
@@ -18,13 +19,12 @@ export interface MasterHandle {
 
 /**
  * The one connection over which all of a poller's devices push. The local Redis names the master and its
- * certificate, so there is no search, and the poller key never travels in clear text.
+ * certificate, so there is no search.
  */
 export class MasterLink {
   private readonly paths: Pick<InstallPaths, 'redisSocket'>
   private readonly localAddress: string | undefined
   private readonly secrets: () => ServiceSecrets
-  private readonly loggedIn = new WeakSet<Redis>()
   private handle: MasterHandle | undefined
   private remote: string | undefined
 
@@ -45,15 +45,10 @@ export class MasterLink {
   /** Connects to the master that the local Redis follows, unless it is connected already. */
   async follow(store: StoreHandle, self: string, key: string): Promise<MasterHandle> {
     const remote = await this.checkMaster(store)
-    const redis = this.current?.redis ?? (await (remote ? this.dial(store, remote) : this.dialSocket()))
+    const redis = this.current?.redis ?? (await this.logIn(store, remote))
     this.remote = remote
     this.handle = { ip: remote ?? self, redis, key }
-    const handle = this.handle
-    if (!this.loggedIn.has(redis) && (await readScalarSetting(store, storeAccessSetting)) === 'enrolled') {
-      await redis.auth(POLLER_USER, derivePollerPassword(this.secrets()))
-      this.loggedIn.add(redis)
-    }
-    return handle
+    return this.handle
   }
 
   /**
@@ -73,21 +68,11 @@ export class MasterLink {
     this.handle = undefined
   }
 
-  private dialSocket(): Promise<Redis> {
-    return connectRedis({ path: this.paths.redisSocket, commandMs: REDIS_COMMAND_TIMEOUT_MS })
-  }
-
-  private async dial({ redis, keys }: StoreHandle, host: string): Promise<Redis> {
-    const pin = parseCertificatePins((await redis.hget(keys.cluster, 'certificates')) ?? '').get(host)
-    if (pin === undefined) throw new Error('the master is not known yet')
-    const pins = {
-      isPinned: () => true,
-      verifyOrPin(_: string, fingerprint: string | undefined) {
-        if (fingerprint !== pin) throw new Error('its certificate is not the one that the cluster lists')
-      },
-    }
-    const { localAddress } = this
-    const dial = createAgentDialer(pins, REDIS_PORT, localAddress === undefined ? {} : { localAddress })
-    return (await dial({ host, port: REDIS_PORT })).redis
+  private async logIn(store: StoreHandle, remote: string | undefined): Promise<Redis> {
+    const login = { username: POLLER_USER, password: derivePollerPassword(this.secrets()) }
+    if (remote === undefined)
+      return connectRedis({ path: this.paths.redisSocket, login, commandMs: REDIS_COMMAND_TIMEOUT_MS })
+    const route = { localAddress: this.localAddress, connectMs: CONNECT_TIMEOUT_MS }
+    return logInToMember(remote, await readMemberDirectory(store), { ...login, ...route })
   }
 }

@@ -3,9 +3,7 @@
  * may refer to those before it. After a change, run `npm run docs`, which rewrites the lists in `generated/`.
  */
 export const SETTING_DIRECTORIES: readonly string[] = [
-  'clear-text',
   'read-access',
-  'store-access',
   'probes',
   'flow-learning',
   'passive-loss',

@@ -1,6 +1,5 @@
 import type { LabServer } from '../../lab/cluster/server.ts'
 import type { ClusterSecrets } from '../../src/base/config/secrets.ts'
-import { connectRedis } from '../../src/store/client/connection.ts'
 import {
   NOTIFIER_USER,
   READER_USER,
@@ -9,6 +8,7 @@ import {
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../src/store/client/constants.ts'
+import { connect } from './connection.ts'
 
 /** Lists every login that derives from a cluster key. */
 export const listLogins = ({ reader, notifier, replica, sentinel }: ClusterSecrets) => [
@@ -25,7 +25,7 @@ export async function tryLogins(servers: readonly LabServer[], secrets: ClusterS
   for (const { address: host } of servers)
     for (const target of listLogins(secrets)) {
       try {
-        ;(await connectRedis({ host, ...target, connectMs: 10_000, commandMs: 10_000 })).disconnect()
+        ;(await connect({ host, ...target })).disconnect()
         outcomes.add('accepted')
       } catch (error) {
         const { message } = error as Error

@@ -1,5 +1,25 @@
-import { createServer, type Socket } from 'node:net'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createServer } from 'node:tls'
 import { onTestFinished } from 'vitest'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
+import { loadOrCreateTlsIdentity } from '../../src/cluster/pki/identity.ts'
+import { ensureRedisCertificate } from '../../src/cluster/pki/service-certificates.ts'
+
+let keyPair: { key: Buffer; cert: Buffer } | undefined
+
+/** Returns a key and certificate like those of a server's Redis. */
+export function getFakeRedisKeyPair() {
+  if (keyPair) return keyPair
+  const root = mkdtempSync(join(tmpdir(), 'fake-redis-'))
+  const paths = resolvePaths(root)
+  ensureRedisCertificate(paths, loadOrCreateTlsIdentity(paths))
+  keyPair = { key: readFileSync(paths.storeKey), cert: readFileSync(paths.storeCertificate) }
+  rmSync(root, { recursive: true })
+  return keyPair
+}
 
 export type RespValue = string | number | readonly RespValue[]
 
@@ -22,7 +42,7 @@ export async function startFakeRedis(
 ): Promise<ReadonlySet<Socket>> {
   const open = new Set<Socket>()
   let requestCount = 0
-  const server = createServer((socket) => {
+  const server = createServer(getFakeRedisKeyPair(), (socket) => {
     open.add(socket)
     socket.on('close', () => open.delete(socket))
     socket.on('error', () => {})

@@ -4,14 +4,22 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { endChild } from '../../lab/util/child.ts'
-import { deriveSecrets } from '../../src/base/config/secrets.ts'
+import { AclSynchronizer } from '../../src/access/logins/acl-synchronizer.ts'
+import { grantLogins } from '../../src/access/logins/login-requests.ts'
+import { derivePollerPassword, deriveSecrets } from '../../src/base/config/secrets.ts'
 import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
 import { loadOrCreateTlsIdentity } from '../../src/cluster/pki/identity.ts'
 import { ensureRedisCertificate } from '../../src/cluster/pki/service-certificates.ts'
-import { buildDefaultUserAcl } from '../../src/cluster/redis/acl.ts'
+import { DEFAULT_USER_ACL } from '../../src/cluster/redis/acl.ts'
 import { formatRedisConfig } from '../../src/cluster/redis/config.ts'
 import { NotifierStore } from '../../src/notifier/store/notifier-store.ts'
-import { ADMIN_USER, NOTIFIER_USER, READER_USER, REDIS_PORT } from '../../src/store/client/constants.ts'
+import {
+  ADMIN_USER,
+  NOTIFIER_USER,
+  POLLER_USER,
+  READER_USER,
+  REDIS_PORT,
+} from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { loadLuaLibrary } from '../../src/store/client/lua-library.ts'
 import { LocalStoreReader } from '../../src/store/read/reader.ts'
@@ -19,8 +27,13 @@ import { freshAddresses } from './addresses.ts'
 import { connect } from './connection.ts'
 import { until } from './until.ts'
 
-/** Starts a real Redis with the ACL users and Lua library of a standalone telemetry server. */
-export async function startStore() {
+const LOGIN_POLL_INTERVAL_MS = 50
+
+/**
+ * Starts a real Redis with the ACL users and Lua library of a standalone telemetry server.
+ * @param grantsLogins false leaves it to the test to call `serveLogins`
+ */
+export async function startStore({ grantsLogins = true } = {}) {
   const root = mkdtempSync(join(tmpdir(), 'st-'))
   const paths = {
     ...resolvePaths(root),
@@ -30,22 +43,24 @@ export async function startStore() {
   }
   const secrets = deriveSecrets('ab'.repeat(32))
   const [address] = freshAddresses()
-  ensureRedisCertificate(paths, loadOrCreateTlsIdentity(paths))
+  const identity = loadOrCreateTlsIdentity(paths)
+  ensureRedisCertificate(paths, identity)
+  writeFileSync(paths.peerCaBundle, identity.certificate)
   const config = join(root, 'redis.conf')
-  writeFileSync(
-    config,
-    formatRedisConfig(paths, secrets, 'none', { address, follow: 'none', member: false, onlyTls: false }),
-  )
+  writeFileSync(config, formatRedisConfig(paths, secrets, 'none', { address, follow: 'none', member: false }))
   const run = () => spawn('redis-server', [config], { stdio: 'ignore' })
   let child = run()
   const open: Redis[] = []
   const target = { host: address, port: REDIS_PORT }
-  const as = async (login?: { username: string; password: string }) => {
+  const connectAs = async (login?: { username: string; password: string }) => {
     const redis = await connect({ ...target, ...(login ? { login } : {}) })
     open.push(redis)
     return redis
   }
+  const as = (login = { username: POLLER_USER, password: derivePollerPassword(secrets) }) => connectAs(login)
+  let timer: NodeJS.Timeout | undefined
   const stop = async () => {
+    clearInterval(timer)
     for (const redis of open) redis.disconnect()
     await endChild(child)
     rmSync(root, { recursive: true, force: true })
@@ -66,8 +81,25 @@ export async function startStore() {
     }
     const admin = await answers()
     await admin.call('REPLICAOF', 'NO', 'ONE')
-    await admin.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets))
+    await admin.call('ACL', 'SETUSER', 'default', ...DEFAULT_USER_ACL)
     await loadLuaLibrary(admin, secrets.prefix)
+    let own = await answers()
+    const openAdmin = async () => own
+    const synchronizer = new AclSynchronizer({ openAdmin, secrets: () => secrets })
+    const serveLogins = async () => {
+      await grantLogins({ role: 'master' }, openAdmin)
+      await synchronizer.poll()
+    }
+    await serveLogins()
+    let isServing = false
+    const serveUnlessBusy = async () => {
+      if (isServing) return
+      isServing = true
+      // Tests stop and pause Redis.
+      await serveLogins().catch(() => {})
+      isServing = false
+    }
+    if (grantsLogins) timer = setInterval(serveUnlessBusy, LOGIN_POLL_INTERVAL_MS)
     return {
       admin,
       secrets,
@@ -79,8 +111,12 @@ export async function startStore() {
         return theirs
       },
       paths,
-      /** Opens a connection; without credentials it is the unauthenticated default user. */
+      identity,
+      /** Opens a connection; without credentials as a poller, which may write for any host. */
       as,
+      anonymous: () => connectAs(),
+      /** Does once what cts-auth does for the agents' logins. */
+      serveLogins,
       /** Returns netqd's store reader. */
       reader: async () => {
         const login = { username: READER_USER, password: secrets.reader }
@@ -90,8 +126,9 @@ export async function startStore() {
       },
       /** Kills Redis. `start` runs a new one and returns an admin connection. */
       end: () => endChild(child),
-      start: () => {
+      start: async () => {
         child = run()
+        own = await answers()
         return answers()
       },
       /** Returns the notifier's store client. */

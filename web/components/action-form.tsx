@@ -71,7 +71,6 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
   const isPreviewed = run?.outcome === 'previewed'
   const isFinished = run !== undefined && !run.isPreview && !isBusy
   const needsPreview = hasPreview && !isPreviewed
-  const hasObjection = isPreviewed && run.steps.some((step) => action.isObjection?.(step))
   const badge = run?.outcome && OUTCOME_BADGES[run.outcome]
   return (
     <section class="action-form" aria-label={title}>
@@ -126,11 +125,8 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
         {isBusy && <p class="muted busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
         {badge && <StatusBadge level={badge[0]}>{badge[1]}</StatusBadge>}
         {!isBusy && !isFinished && (
-          <button
-            type="submit"
-            class={(isDestructive && isPreviewed) || hasObjection ? 'primary destructive' : 'primary'}
-          >
-            {needsPreview ? 'Preview' : hasObjection ? `${title} anyway` : title}
+          <button type="submit" class={isDestructive && isPreviewed ? 'primary destructive' : 'primary'}>
+            {needsPreview ? 'Preview' : title}
           </button>
         )}
       </form>

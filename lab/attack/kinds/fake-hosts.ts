@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
+import { listGreeting } from '../../cluster/store-client.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
 const CONNECTIONS = 10
@@ -14,9 +15,8 @@ export async function runFakeHosts(sockets: AttackSockets, { servers }: AttackTa
   while (!sockets.isExpired) {
     for (const socket of sockets.connected) {
       if (socket.writableLength > MAX_BUFFERED_BYTES) continue
-      const now = String(Date.now())
       const hellos = Array.from({ length: HELLOS_PER_WRITE }, () =>
-        encodeCommand('FCALL', 'netq_hello', '0', `vm${++hostCount}`, 'aa', 'bb', now),
+        encodeCommand(...listGreeting(`vm${++hostCount}`, 'aa', 'bb')[1]),
       )
       socket.write(hellos.join(''))
     }

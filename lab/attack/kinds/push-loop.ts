@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
+import { listGreeting } from '../../cluster/store-client.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
 /** Delay before a rejected batch is resent: shorter than the server asks for. */
@@ -31,13 +32,26 @@ export function pushBatches(
       ]
       if (socket.writable) socket.write(encodeCommand('FCALL', 'netq_push', '0', name, session, ...batch))
     }
+    const greet = () => {
+      if (socket.writable)
+        socket.write(
+          listGreeting(name, 'aa', session)
+            .map((command) => encodeCommand(...command))
+            .join(''),
+        )
+    }
+    let hasSession = false
     socket.on('data', (reply) => {
       const text = reply.toString()
       const [, repliedSeq] = /\$\d+\r\n(?:OK|GAP|KNOWN)\r\n\$\d+\r\n(\d+)/.exec(text) ?? []
-      if (repliedSeq !== undefined) appliedSeq = Number(repliedSeq)
-      if (repliedSeq === undefined) setTimeout(push, RETRY_DELAY_MS)
-      else push()
+      if (repliedSeq !== undefined) {
+        hasSession = true
+        appliedSeq = Number(repliedSeq)
+        push()
+      } else if (hasSession) setTimeout(push, RETRY_DELAY_MS)
+      // The login has a reply of its own, which may arrive apart.
+      else if (/^-(?!WRONGPASS)/m.test(text)) setTimeout(greet, RETRY_DELAY_MS)
     })
-    socket.write(encodeCommand('FCALL', 'netq_hello', '0', name, 'aa', session, String(Date.now())))
+    greet()
   })
 }

@@ -1,5 +1,7 @@
 import { createConnection, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
+import { connect, createSecureContext } from 'node:tls'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 
 export interface AttackTarget {
   /** Server addresses, master first. */
@@ -15,6 +17,8 @@ export interface AttackTarget {
 const CONNECT_BATCH_SIZE = 500
 const CONNECT_INTERVAL_MS = 20
 
+const TLS_OPTIONS = { secureContext: createSecureContext({ ecdhCurve: 'X25519' }), rejectUnauthorized: false }
+
 /** Encodes a command in RESP. */
 export function encodeCommand(...args: readonly string[]): string {
   return `*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`
@@ -29,6 +33,8 @@ export class AttackSockets {
   /** Connections opened, and those of them that the server closed. */
   opened = 0
   ended = 0
+  /** The ports on which a connection completes a TLS handshake before it is used. */
+  tlsPorts: readonly number[] = [REDIS_PORT, SENTINEL_PORT]
 
   constructor(target: AttackTarget) {
     this.target = target
@@ -41,7 +47,9 @@ export class AttackSockets {
 
   /** @param read true to read and discard replies, false to leave them unread */
   open(host: string, port: number, read: boolean, onReady: (socket: Socket) => void): void {
-    const socket = createConnection({ host, port, localAddress: this.target.from })
+    const endpoint = { host, port, localAddress: this.target.from }
+    const isTls = this.tlsPorts.includes(port)
+    const socket = isTls ? connect({ ...endpoint, ...TLS_OPTIONS }) : createConnection(endpoint)
     this.opened += 1
     this.all.add(socket)
     if (read) socket.resume()
@@ -51,7 +59,7 @@ export class AttackSockets {
       this.ready.delete(socket)
       if (this.all.delete(socket)) this.ended += 1
     })
-    socket.once('connect', () => {
+    socket.once(isTls ? 'secureConnect' : 'connect', () => {
       onReady(socket)
       this.ready.add(socket)
     })

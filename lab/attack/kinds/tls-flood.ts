@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
-import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 const HANDSHAKES_PER_ROUND = 20
@@ -26,7 +26,8 @@ async function captureClientHello(): Promise<Buffer> {
 export async function runTlsFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
   const hello = await captureClientHello()
-  const ports = [PEER_PORT, toTlsPort(REDIS_PORT), toTlsPort(SENTINEL_PORT)]
+  const ports = [PEER_PORT, REDIS_PORT, SENTINEL_PORT]
+  sockets.tlsPorts = []
   while (!sockets.isExpired) {
     for (const port of ports)
       for (let i = 0; i < HANDSHAKES_PER_ROUND; i++)

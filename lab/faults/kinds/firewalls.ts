@@ -1,3 +1,5 @@
+import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { findMajorityMaster } from '../checkers/convergence.ts'
 import type { Impairment } from '../checkers/naming.ts'
 import type { Random } from '../random.ts'
@@ -5,7 +7,6 @@ import type { Testbed } from '../testbed/testbed.ts'
 import { activeFault, type Fault } from './fault.ts'
 
 const HOLD_MS = [2000, 20_000] as const
-const REDIS_PORTS = '{ 6379, 6380 }'
 const MAX_PACKET_BYTES = 1400
 /** The agents' changes alone take several times this rate, so a replica behind it never catches up. */
 const STARVING_KBYTES_PER_S = 16
@@ -19,7 +20,7 @@ async function pickPath(testbed: Testbed, random: Random): Promise<{ path: Impai
   return { path: { server: server.address, peer: peer.address }, on: `${label} and ${peer.name}` }
 }
 
-function createClosedPortFault(service: string, ports: string): Fault {
+function createClosedPortFault(service: string, port: number): Fault {
   return {
     kind: `closed ${service} port`,
     weight: 2,
@@ -32,7 +33,7 @@ function createClosedPortFault(service: string, ports: string): Fault {
       const isStateful = random.next() < 0.33
       const rule = [
         ...(path.peer === undefined ? [] : [`ip saddr ${path.peer}`]),
-        `tcp dport ${ports}`,
+        `tcp dport ${port}`,
         ...(isStateful ? ['tcp flags & (syn | ack) == syn'] : []),
         verdict,
       ]
@@ -80,7 +81,7 @@ const slowFullSync: Fault = {
       `${server.name}: ${rate} kB/s`,
       testbed.firewall.add(
         server.address,
-        `tcp sport ${REDIS_PORTS} limit rate over ${rate} kbytes/second drop`,
+        `tcp sport ${REDIS_PORT} limit rate over ${rate} kbytes/second drop`,
       ),
       rate === STARVING_KBYTES_PER_S ? [{ server: server.address }] : [],
     )
@@ -88,9 +89,9 @@ const slowFullSync: Fault = {
 }
 
 export const firewallFaults: readonly Fault[] = [
-  createClosedPortFault('Redis', REDIS_PORTS),
-  createClosedPortFault('Sentinel', '{ 26379, 26380 }'),
-  createClosedPortFault('cts-auth', '9001'),
+  createClosedPortFault('Redis', REDIS_PORT),
+  createClosedPortFault('Sentinel', SENTINEL_PORT),
+  createClosedPortFault('cts-auth', PEER_PORT),
   mtuBlackHole,
   slowFullSync,
 ]

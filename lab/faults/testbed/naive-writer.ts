@@ -4,6 +4,7 @@ import { type Batch, batchLineEncoders } from '../../../src/base/protocol/batch.
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
+import { ANY_CERTIFICATE, dialLabServer, listGreeting } from '../../cluster/store-client.ts'
 
 export interface NaiveWriterOptions {
   /** Replicas that must confirm a write (WAIT); 0 skips the WAIT. */
@@ -45,7 +46,7 @@ export class NaiveWriter {
   }
 
   private async run(): Promise<void> {
-    const finder = new MasterFinder(this.servers, REDIS_PORT)
+    const finder = new MasterFinder(this.servers, REDIS_PORT, dialLabServer)
     while (!this.stopped) {
       let connection: Redis | undefined
       try {
@@ -54,6 +55,7 @@ export class NaiveWriter {
         connection = await connectRedis({
           host: ip,
           port: REDIS_PORT,
+          ...ANY_CERTIFICATE,
           commandMs: this.options.resends ? 6000 : 10_000,
         })
         await this.write(connection, ip)
@@ -69,7 +71,9 @@ export class NaiveWriter {
     const { replicas = 0, resends = false, watch } = this.options
     const session = randomUUID()
     const id = Buffer.from(this.host).toString('hex')
-    let [, appliedSeq] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
+    const [login, hello] = listGreeting(this.host, id, session)
+    await redis.call(...login).catch(() => {})
+    let [, appliedSeq] = (await redis.call(...hello)) as string[]
     if (this.last > Number(appliedSeq)) {
       // The store accepts only the next sequence number, so report the lost range as a gap.
       const gap = batchLineEncoders.gap(Number(appliedSeq) + 1, this.last, 'forgotten')

@@ -10,9 +10,9 @@ import {
   writeSettingOnMaster,
 } from '../../cluster/api/core/forward-to-master.ts'
 import { revokeAgentRoute } from '../../settings/enrollment/routes.ts'
-import { agentLoginRoute, type LoginEdit, type LoginEditResult } from '../definitions/agent-login.ts'
+import type { LoginEdit, LoginEditResult } from '../definitions/agent-login.ts'
 
-/** Asks the local Redis for the master instead of polling the cluster, because anyone can cause this call. */
+/** Asks the local Redis for the master instead of polling the cluster. */
 export async function editLogins(
   deps: Omit<MasterForwardDeps, 'view'>,
   edit: LoginEdit,
@@ -22,9 +22,8 @@ export async function editLogins(
   return writeSettingOnMaster(deps, role === 'master' ? deps.self : String(master), 'logins', edit)
 }
 
-/** Registers the agents' login requests, which netqd passes on, and `netq revoke agent`. */
+/** Registers `netq revoke agent`. */
 export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  serveRoute(server, agentLoginRoute, ({ input }) => editLogins(deps, { do: 'grant', ...input }))
   serveRoute(server, revokeAgentRoute, async ({ input: { hostname }, body }, reply) => {
     const { revoked = [] } = await writeSetting(deps, 'logins', {
       do: 'revoke',

@@ -1,11 +1,13 @@
 import { createHmac, hash } from 'node:crypto'
 import { z } from 'zod'
 import { ipSchema, optionalField } from '../../base/messages/schemas.ts'
-import type { AdminRoute } from '../../base/protocol/route.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 
 /** An agent's Redis user is this prefix and its hostname. */
 export const AGENT_USER_PREFIX = 'agent:'
+
+/** The owner of a hostname whose agent was revoked (store/lua/logins.lua). */
+export const REVOKED_OWNER = 'revoked'
 
 /** What an agent derives from its secret. The servers keep only the verifiers, which reveal neither key. */
 export interface AgentLogin {
@@ -23,25 +25,10 @@ export function deriveAgentLogin(secret: string): AgentLogin {
   return { password, readKey, verifiers: `${hash('sha256', password)} ${hash('sha256', readKey)}` }
 }
 
-export const MAX_LOGIN_BYTES = 8192
-
-/** The arguments of netq_hello, at least up to the verifiers. The function validates each. */
-export const loginRequestSchema = z.object({ hello: z.array(z.string().max(1024)).min(9).max(10).readonly() })
-
-/** An agent asks for a login on port 9002, and netqd passes the request on to cts-auth's route. */
-export const agentLoginRoute = {
-  path: '/v1/agent-login',
-  role: 'service',
-  auditName: 'agent login request',
-  schema: () => loginRequestSchema,
-  invalid: 'invalid login request',
-} satisfies AdminRoute
-
 const sha1Schema = z.string().regex(/^[0-9a-f]{40}$/)
 
 export type LoginEdit = z.infer<typeof loginEditSchema>
 export const loginEditSchema = z.discriminatedUnion('do', [
-  loginRequestSchema.extend({ do: z.literal('grant') }),
   z.object({ do: z.literal('revoke'), host: z.string().max(253) }),
   // Names the digests of the agent secret and the enrollment token on a server's own disk.
   z.object({
@@ -65,8 +52,6 @@ export const loginEditSchema = z.discriminatedUnion('do', [
 
 export type LoginEditResult = z.infer<typeof loginEditResultSchema>
 export const loginEditResultSchema = z.object({
-  /** The error reply of netq_hello, if it refused the agent. */
-  refusal: optionalField(z.string().max(2000)),
   revoked: optionalField(z.array(z.string().max(253))),
   /** The hosts that were revoked when their server left, and are admitted again now that it is back. */
   readmitted: optionalField(z.array(z.string().max(253))),

@@ -2,16 +2,15 @@ import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import {
   buildAgentAcl,
-  buildDefaultUserAcl,
   buildPollerAcl,
+  DEFAULT_USER_ACL,
   listPasswordHashes,
 } from '../../cluster/redis/acl.ts'
-import { readDefaultUser } from '../../cluster/redis/default-user.ts'
-import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
+import { readUser } from '../../cluster/redis/live-credentials.ts'
 import { POLLER_USER } from '../../store/client/constants.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { readLoginRevision, readLogins, readStoreAccess } from '../../store/settings/logins.ts'
+import { readLoginRevision, readLogins } from '../../store/settings/logins.ts'
 import { AGENT_USER_PREFIX } from '../definitions/agent-login.ts'
 
 const RETRY_INTERVAL_MS = 500
@@ -30,7 +29,7 @@ const formatHashes = (rules: readonly string[]) =>
     .sort()
     .join()
 
-/** Keeps the users of the local Redis in line with the store-access setting and the logins in its data. */
+/** Keeps the users of the local Redis in line with the logins in its data. */
 export class AclSynchronizer {
   private readonly deps: AclSynchronizerDeps
   /** The inputs that the process behind each connection was last brought in line with. */
@@ -47,42 +46,38 @@ export class AclSynchronizer {
     // The control loop reports a Redis that is down or loading, and enables its default user.
     const observed = await this.observe(secrets).catch(() => undefined)
     if (!observed) return RETRY_INTERVAL_MS
-    const { store, mode, revision, isOpen } = observed
+    const { store, revision, isOpen } = observed
     const { redis } = store
-    const inputs = mode === 'open' ? mode : [revision, ...listPasswordHashes(secrets, 'poller')].join()
-    // A running Redis may have the rights that the previous release gave it.
-    if (mode === 'open' && (!isOpen || !this.applied.has(redis)))
-      await this.setDefaultUser(redis, secrets, mode)
-    if (this.applied.get(redis) !== inputs) {
-      const users = mode === 'open' ? new Map<string, string[]>() : await listWantedUsers(store, secrets)
-      if (await this.updateUsers(redis, users)) this.applied.set(redis, inputs)
-    }
-    // The anonymous user loses its rights last, so that the agents can log in as soon as they reconnect.
-    const isComplete = this.applied.get(redis) === inputs
-    if (mode === 'enrolled' && isOpen && isComplete) await this.setDefaultUser(redis, secrets, mode)
+    const inputs = [revision, ...listPasswordHashes(secrets, 'poller')].join()
+    if (
+      this.applied.get(redis) !== inputs &&
+      (await this.updateUsers(redis, await listWantedUsers(store, secrets)))
+    )
+      this.applied.set(redis, inputs)
+    if (isOpen) await this.restrictDefaultUser(redis)
     if (this.isUnsaved) {
       // systemd can restart Redis from its file, which must not bring back a revoked user. Redis also caches
       // the text of each user now, instead of during the rewrite of a failover.
       await redis.call('CONFIG', 'REWRITE')
       this.isUnsaved = false
     }
-    return isComplete ? Infinity : STEP_PAUSE_MS
+    return this.applied.get(redis) === inputs ? Infinity : STEP_PAUSE_MS
   }
 
   private async observe({ prefix }: ClusterSecrets) {
     const store = { redis: await this.deps.openAdmin(), keys: buildStoreKeys(prefix) }
-    const [mode, revision] = await Promise.all([readStoreAccess(store), readLoginRevision(store)])
-    if (mode === undefined) return undefined
-    const { isDisabled, isOpen } = await readDefaultUser(store.redis, mode === 'enrolled')
-    return isDisabled ? undefined : { store, mode, revision, isOpen }
+    const [revision, user] = await Promise.all([readLoginRevision(store), readUser(store.redis, 'default')])
+    return user.flags?.includes('off') ? undefined : { store, revision, isOpen: Boolean(user.keys) }
   }
 
-  private async setDefaultUser(redis: Redis, secrets: ClusterSecrets, mode: StoreAccessMode): Promise<void> {
-    const commands = [['ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets, mode)]]
-    // An idle agent would otherwise keep a session whose heartbeats are refused.
-    if (mode === 'enrolled') commands.push(['CLIENT', 'KILL', 'USER', 'default'])
-    this.isUnsaved ||= mode === 'enrolled'
-    await runCommands(redis, commands)
+  /** Redis keeps running through an upgrade, with the rights that it was given before. */
+  private async restrictDefaultUser(redis: Redis): Promise<void> {
+    this.isUnsaved = true
+    await runCommands(redis, [
+      ['ACL', 'SETUSER', 'default', ...DEFAULT_USER_ACL],
+      // An idle agent would otherwise keep a session whose heartbeats are refused.
+      ['CLIENT', 'KILL', 'USER', 'default'],
+    ])
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { parseCertificatePins } from '../../store/ingest/cluster-info.ts'
-import { formatServerAgent, readStoreAccess } from '../../store/settings/logins.ts'
+import { formatServerAgent } from '../../store/settings/logins.ts'
 import { enrollOwnAgent, hashFile, type OwnAgentDeps } from './own-agent.ts'
 import type { ReplacedServerSilencer } from './replaced-server.ts'
 
@@ -19,8 +19,8 @@ export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
   // The control loop reports an outage of Redis.
   const observed = await observe(deps).catch(() => undefined)
   if (!observed) return RETRY_INTERVAL_MS
-  const { store, members, isListed, isMaster, requiresLogins } = observed
-  if (requiresLogins) await tendLogins(deps, observed)
+  const { store, members, isListed, isMaster } = observed
+  await tendLogins(deps, observed)
   if (isListed && members.length > 1 && deps.hasMaster()) await enrollOwnAgent(deps, store, observed)
   await deps.silencer.update(store, observed, isMaster)
   return deps.silencer.getDelayMs()
@@ -54,7 +54,6 @@ async function tendLogins(deps: ServerAgentDeps, observed: Observation): Promise
 
 async function observe({ openStore, self, fingerprint }: ServerAgentDeps) {
   const store = await openStore()
-  const requiresLogins = (await readStoreAccess(store)) === 'enrolled'
   const { redis, keys } = store
   // The records are read first: the list that follows is at least as new.
   const [records, [servers, certificates], [role, , , link]] = await Promise.all([
@@ -68,5 +67,5 @@ async function observe({ openStore, self, fingerprint }: ServerAgentDeps) {
   const isMaster = role === 'master'
   // A server that is joining waits until the store lists it, so that no master takes it for a former member.
   const isListed = (isMaster || link === 'connected') && !hasLeft(self, fingerprint)
-  return { store, requiresLogins, records, members, hasLeft, isMaster, isListed }
+  return { store, records, members, hasLeft, isMaster, isListed }
 }

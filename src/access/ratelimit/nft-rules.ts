@@ -2,7 +2,7 @@ import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
 import { CLIENT_SUBNET_FACTOR } from '../../base/text/net/ip.ts'
 import type { RedisProcess } from '../../cluster/definitions/connection-stats.ts'
 import { PEER_PORT } from '../../cluster/definitions/peer.ts'
-import { listServicePorts } from '../../cluster/redis/ports-and-sockets.ts'
+import { SERVICE_PORTS } from '../../cluster/redis/ports-and-sockets.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../console/definitions/console-api.ts'
 
 /** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */
@@ -51,7 +51,7 @@ export const STORE_RATE_LIMIT_TEXT = {
 } as const
 
 export const formatStorePorts = (...programs: readonly RedisProcess[]) =>
-  programs.flatMap(listServicePorts).join(', ')
+  programs.map((program) => SERVICE_PORTS[program]).join(', ')
 
 const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_PORT]
 /** Every port that a server listens on. */

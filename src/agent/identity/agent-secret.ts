@@ -34,8 +34,8 @@ export class AgentSecret {
     this.isDiscarded = true
   }
 
-  /** Omits a secret that cannot be persisted, because the agent would lose its hostname on restart. */
-  credentials(): AgentCredentials {
+  /** Undefined if the secret cannot be stored, because the agent would lose its hostname on restart. */
+  credentials(): AgentCredentials | undefined {
     try {
       if (!this.isDiscarded) this.secret ??= this.load(this.paths.agentSecret)
       this.secret ??= this.generate()
@@ -44,7 +44,7 @@ export class AgentSecret {
       return { secret: this.secret, token, nextSecret: this.nextSecret }
     } catch (error) {
       this.log.debug(`cannot read or store the agent secret: ${errorMessage(error)}`)
-      return {}
+      return undefined
     }
   }
 

@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs'
 import { z } from 'zod'
 import { PinnedServerCertificates } from '../../base/http/pinned-certificates.ts'
 import { readFileIfExists, replaceFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { isDefaultHostname } from '../../base/text/net/hostname.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { DialedConnection } from '../../store/ingest/dial.ts'
@@ -24,8 +22,6 @@ const stateSchema = z.looseObject({
   cluster: z.string(),
   /** ID of the machine on which `id` was created; '' matches any machine. */
   machine: z.string().default(''),
-  /** True once the servers have granted a login, which takes a secret even under a default hostname. */
-  hasLogin: z.boolean().optional(),
   /** The hostname that the servers last accepted, those tried since, and whose names they are. */
   names: z.object({ of: z.string(), hosts: z.array(z.string()) }).optional(),
 })
@@ -83,10 +79,9 @@ export class PersistentAgentState {
       ...(previous.configured.join() === servers.join() ? {} : noCluster),
       id: previous.id === '' || isClone ? deriveAgentId(paths.root, machineId) : previous.id,
       machine: machineId || previous.machine,
-      ...(isClone ? { hasLogin: false } : {}),
     }
     // A clone saves its state only after replacing the secret, or it would later use the original's secret.
-    if (!isClone || this.secret.credentials().secret !== undefined) this.save()
+    if (!isClone || this.secret.credentials() !== undefined) this.save()
   }
 
   get id(): string {
@@ -103,9 +98,9 @@ export class PersistentAgentState {
     return this.stored.names!.hosts.filter((name) => name !== this.options.host)
   }
 
-  /** Called when the servers accept the hostname. A default one is a stopover, which renames nothing. */
+  /** Called when the servers accept the hostname. */
   forgetFormerNames(): void {
-    if (this.formerNames.length === 0 || this.credentials().secret === undefined) return
+    if (this.formerNames.length === 0) return
     this.stored = { ...this.stored, names: { ...this.stored.names!, hosts: [this.options.host] } }
     this.save()
   }
@@ -114,28 +109,16 @@ export class PersistentAgentState {
     return this.stored.cluster !== ''
   }
 
-  /**
-   * Returns none for a default hostname: the first unnamed ZTP switch would lock out all later ones. A node
-   * with an enrollment token is the exception, because the servers accept a token only with a secret.
-   * The node's netqd gets the matching identity, so that both always present the same one.
-   */
-  credentials(): AgentCredentials {
-    const { host, paths } = this.options
-    const isAnonymous = isDefaultHostname(host) && !existsSync(paths.agentToken) && !this.stored.hasLogin
-    const credentials = isAnonymous ? {} : this.secret.credentials()
-    this.nodeIdentity.publish(credentials.secret)
+  /** The node's netqd gets the matching identity, so that both always present the same one. */
+  credentials(): AgentCredentials | undefined {
+    const credentials = this.secret.credentials()
+    this.nodeIdentity.publish(credentials?.secret)
     return credentials
   }
 
   logIn(connection: DialedConnection): void {
-    logIn(connection, this.options.host, this.credentials())
-  }
-
-  /** Called when the servers grant a login, for which they have accepted the hostname. */
-  recordLogin(): void {
-    this.stored = { ...this.stored, hasLogin: true }
-    this.save()
-    this.forgetFormerNames()
+    const credentials = this.credentials()
+    if (credentials) logIn(connection.redis, this.options.host, credentials)
   }
 
   /** Called when the servers accept a hello with these credentials, and so with their next secret. */

@@ -23,7 +23,7 @@ export async function refreshCertificatePins(
         const connection = await dial({ host, port })
         try {
           state.logIn(connection)
-          const clusterInfo = await fetchClusterInfo(connection)
+          const clusterInfo = await fetchClusterInfo(connection.redis)
           state.requireOwnCluster(clusterInfo)
           return clusterInfo
         } finally {

@@ -8,7 +8,7 @@ import {
 import type { Batch } from '../../base/protocol/batch.ts'
 import { formatConnectionName } from '../../base/protocol/connection-name.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../stats/definitions/samples.ts'
-import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
+import { createAgentDialer, type DialOptions } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
   type MasterConnection,
@@ -37,7 +37,7 @@ import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { BacklogPacer } from './backlog-pacer.ts'
-import { Greeter } from './greeter.ts'
+import { sayHello } from './greeter.ts'
 import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
 import { RefusalBackoff } from './refusal-backoff.ts'
 import { StallWatch } from './stall-watch.ts'
@@ -98,7 +98,6 @@ export class Pusher {
   private readonly dialOptions: DialOptions
   private readonly search: MasterSearch
   private readonly stallWatch: StallWatch
-  private readonly greeter: Greeter
   private readonly acks: AckTracker
   private readonly status: PushStatusReporter
   private readonly throttledLog: ThrottledLog
@@ -136,12 +135,6 @@ export class Pusher {
       (ip) => this.search.finder.findSuccessor(ip),
       this.abortController.signal,
     )
-    this.greeter = new Greeter({
-      state,
-      stallWatch: this.stallWatch,
-      route: this.dialOptions,
-      signal: this.abortController.signal,
-    })
     this.acks = new AckTracker(outbox.spool)
     this.status = new PushStatusReporter({ ...options, state, spool: outbox.spool, acks: this.acks })
     this.throttledLog = new ThrottledLog(options.log)
@@ -167,8 +160,8 @@ export class Pusher {
     while (!this.isStopped) {
       const master = await this.search.find()
       if (!master) return
-      const { ip, redis, secure } = master
-      const session = new IngestSession(ip, redis, this.options.host, this.deps.state.id, secure)
+      const { ip, redis } = master
+      const session = new IngestSession(ip, redis, this.options.host, this.deps.state.id)
       const wake = () => this.deps.outbox.wake()
       redis.once('end', wake)
       try {
@@ -230,7 +223,11 @@ export class Pusher {
   private async handshake(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener } = this.deps
     this.throttledUntil = undefined
-    const info = await this.greeter.sayHello(session)
+    const info = await sayHello(session, {
+      state,
+      stallWatch: this.stallWatch,
+      signal: this.abortController.signal,
+    })
     state.update(info)
     state.forgetFormerNames()
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
@@ -245,21 +242,20 @@ export class Pusher {
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
   }
 
-  /** Sends heartbeats and batches. Returns when stopped, or to say hello again; throws on failure. */
+  /** Sends heartbeats and batches. Returns when stopped, and throws on failure. */
   private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener, heartbeat, probes, passiveLoss } = this.deps
-    const { port, heartbeatMs } = this.options
+    const { heartbeatMs } = this.options
     let nextHeartbeat = 0
     let lastHeartbeat = 0
     // Spread out, because all agents start a session at the same time after a failover.
     let nextProbe = performance.now() + withJitter(PROBE_INTERVAL_MS * (2 / 3))
     let nextTrim = performance.now() + TRIM_INTERVAL_MS
     let probedServers = state.servers.join()
-    let canUpgradeToTls = false
     const pacer = new BacklogPacer()
     let nextPush = 0
     let isHeartbeatRefused = false
-    while (!this.isStopped && !canUpgradeToTls) {
+    while (!this.isStopped) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
       // The heartbeat goes first, because the store corrects batch times by the last reported clock.
@@ -299,15 +295,8 @@ export class Pusher {
       if (now >= nextProbe || probedServers !== state.servers.join()) {
         nextProbe = now + PROBE_INTERVAL_MS
         probedServers = state.servers.join()
-        void this.probeOtherServers(master).then(async (allAgree) => {
-          // A connection can last for months, and TLS may have become available since it was opened.
-          if (!master.secure)
-            canUpgradeToTls ||= await probeTlsSupport(
-              state.certificates,
-              { host: master.ip, port },
-              this.dialOptions,
-            )
-          else if (allAgree) nextProbe = now + HEALTHY_PROBE_INTERVAL_MS
+        void this.probeOtherServers(master).then((allAgree) => {
+          if (allAgree) nextProbe = now + HEALTHY_PROBE_INTERVAL_MS
         })
       }
       if (now >= nextTrim) {

@@ -13,7 +13,7 @@ const REFRESH_INTERVAL_MS = 2000
 /** A search reports every attempt. Those within this time share one write. */
 const WRITE_DELAY_MS = 250
 
-type ConnectionDetails = Pick<AgentStatusFile, 'master' | 'secure' | 'asks'>
+type ConnectionDetails = Pick<AgentStatusFile, 'master' | 'asks'>
 type ConnectionStatus = ConnectionDetails & Pick<AgentStatusFile, 'state' | 'sentence' | 'servers' | 'tried'>
 
 interface StatusReporterDeps {
@@ -44,10 +44,10 @@ export class PushStatusReporter {
   }
 
   /** Reports that the master has just responded and accepts batches. */
-  reportConnected({ ip, secure }: MasterConnection, tried: DiscoveryAttempts): void {
+  reportConnected({ ip }: MasterConnection, tried: DiscoveryAttempts): void {
     this.recordResponse()
-    const message = `connected to the master ${ip}${secure ? '' : ' in clear text'}`
-    this.report('connected', message, tried, { master: ip, secure })
+    const message = `connected to the master ${ip}`
+    this.report('connected', message, tried, { master: ip })
   }
 
   /** @param tried the result of the latest attempt to reach each server */
@@ -59,8 +59,7 @@ export class PushStatusReporter {
   ): void {
     const { current, deps } = this
     const now = performance.now()
-    const isSameState =
-      current?.state === state && current.master === details.master && current.secure === details.secure
+    const isSameState = current?.state === state && current.master === details.master
     if (isSameState && current.sentence === message && now - this.reportedAt < REFRESH_INTERVAL_MS) return
     this.reportedAt = now
     if (!isSameState) this.stateSince = new ClockAdjustedStartTime(() => performance.now() - now)

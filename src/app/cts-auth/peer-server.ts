@@ -12,7 +12,6 @@ import { readHistoryRoute } from '../../history/definitions/routes.ts'
 import { handleNotifierRequest } from '../../notifier/store/master-proxy.ts'
 import { openStatsStore } from '../../stats/backend.ts'
 import { handleStatsPeerRequest } from '../../stats/peer-client.ts'
-import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
@@ -49,11 +48,8 @@ export async function servePeers(
       log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
       controller.wakeUp()
     },
-    // A firewall cannot block the unix socket, but it has no TLS, which the replica may require.
     connectToRedis: () =>
-      isRedisTlsOnly(paths)
-        ? createConnection({ host: local.boundAddress ?? '127.0.0.1', port: REDIS_PORT, noDelay: true })
-        : createConnection(paths.redisSocket),
+      createConnection({ host: local.boundAddress ?? '127.0.0.1', port: REDIS_PORT, noDelay: true }),
     candidates: () => controller.candidates(),
     sources: peerSources,
     flush: (position) => flusher.flushLocal(position),

@@ -250,9 +250,6 @@ export const controllerReasons = defineCatalog({
   'sentinel-quorum': serverMessage((f) => `the Sentinel on ${f.server} has no quorum yet`),
 
   // TLS mode.
-  'refusing-clear-text': fixedMessage('TLS is required; switching Redis to TLS only'),
-  'allowing-clear-text': fixedMessage('clear text is allowed; enabling unencrypted connections to Redis'),
-  'sentinel-other-way': fixedMessage('restarting Sentinel to match the clear-text setting of Redis'),
 
   // Rotation of the cluster key.
   'key-creating': defineMessage({ exposedTo: nameListSchema }, (f) =>

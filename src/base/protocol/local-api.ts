@@ -73,8 +73,6 @@ export interface AgentStatusFile {
   /** `refused`: the master responded but rejected the agent's data. */
   readonly state: 'connected' | 'searching' | 'refused'
   readonly master?: string
-  /** True if the connection to the master uses TLS with a pinned certificate. */
-  readonly secure?: boolean
   /** The time when the agent entered this state. */
   readonly since: number
   /** A description of the state for operators. */

@@ -79,8 +79,6 @@ export function listAgentWarnings(
         : 'the configuration changed after the agent started. Run: netq config restart agent'
     lines.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${reason}`)
   }
-  if (status.secure === false)
-    lines.push(`Traffic to ${status.master} is unencrypted: this node cannot reach a TLS port on that server`)
   lines.push(...describeSpool(status))
   if (status.spoolProblem !== undefined) lines.push(`Spool error: ${status.spoolProblem}`)
   const duration = formatAge(now - status.since)

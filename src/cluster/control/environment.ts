@@ -57,7 +57,6 @@ export interface RedisFiles {
   /** Gives the files of stopped services to the Redis user. */
   handOver(): Promise<void>
   /** Returns the TLS mode in Redis's configuration, which local programs follow. */
-  isRedisTlsOnly(): boolean
   /** Writes the members' certificates to the CA file. @returns whether it changed */
   updatePeerCaBundle(view: ControlDecisionInput): boolean
   findAofProblem(): Promise<AofProblem | undefined>

@@ -14,9 +14,8 @@ import {
 } from '../../base/platform/files.ts'
 import type { Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { connectRedis } from '../../store/client/connection.ts'
-import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
+import { requireSigner } from '../../store/ingest/dial.ts'
 import { migrateStore } from '../../store/migrations/migrate-store.ts'
 import { formatBackupName } from '../backup/files.ts'
 import { freeBackupSpace } from '../backup/retention.ts'
@@ -34,7 +33,7 @@ import type { RedisFileHandover } from '../redis/file-handover.ts'
 import type { UnsavedDataTracker } from '../redis/unsaved-data.ts'
 import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
-import { getPeerTlsOptions, PeerCaBundle } from './act/redis-tls.ts'
+import { PeerCaBundle } from './act/peer-ca-bundle.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
 import type { InfoListener } from './observe/local-probe.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
@@ -77,7 +76,7 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
         host,
         port,
         ...(local.boundAddress === undefined ? {} : { localAddress: local.boundAddress }),
-        ...getPeerTlsOptions({ files, state }, host, port === toTlsPort(REDIS_PORT)),
+        verifyCertificate: requireSigner(state.pin(host)),
       }),
     async probeLocal(prefix) {
       const result = await probeLocalServices(services, local, prefix, relay, deps.onInfo)
@@ -124,7 +123,6 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
       }
     },
     handOver: () => handover.update(),
-    isRedisTlsOnly: () => isRedisTlsOnly(paths),
     updatePeerCaBundle: (view) => caBundle.update(view),
     findAofProblem: () => dataGuard.findProblem(),
     moveDataToArchive() {

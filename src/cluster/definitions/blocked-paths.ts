@@ -21,7 +21,7 @@ const PROBLEM_SUFFIXES: ReadonlyMap<string, string> = new Map<PathProblem, strin
   ['sentinel', ' (for its Sentinel)'],
 ])
 
-/** Formats the paths to one server, as in `blocked from 10.0.0.5 on ports 6379, 6380`. */
+/** Formats the paths to one server, as in `blocked from 10.0.0.5 on ports 6379, 9001`. */
 export function formatBlockedPaths(paths: readonly BlockedPath[]): string {
   const sources = [...Map.groupBy(paths, ({ server }) => server)].map(([server, group]) => {
     const ports = group.map(({ port, problem }) => `${port}${PROBLEM_SUFFIXES.get(problem) ?? ''}`)

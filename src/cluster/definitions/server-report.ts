@@ -139,16 +139,12 @@ const redisReport = z.object({
   generation: counterSchema,
   servers: serverListSchema,
   priority: z.number(),
-  /** True if Redis accepts TLS connections. */
-  tls: optionalField(z.boolean()),
   /** True if Redis accepts only TLS connections and replicates over TLS. */
   onlyTls: optionalField(z.boolean()),
-  /** The clear-text setting recorded in the data. Absent means allowed. */
+  /** These three are absent only from the report of a 0.5.0 that is not hardened. */
+  tls: optionalField(z.boolean()),
   clearText: optionalField(lenientEnum('refused')),
-  /** The store-access setting recorded in the data. Absent means open. */
   storeAccess: optionalField(lenientEnum('enrolled')),
-  /** True if that setting is `enrolled`, but the anonymous user still has rights to keys. */
-  isStillOpen: optionalField(z.boolean()),
   /** The certificate pins published to the agents (netq_vouch). */
   certificates: optionalField(z.string().max(2000)),
   /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */

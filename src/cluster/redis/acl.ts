@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../base/config/secrets.ts'
-import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
 import {
   ADMIN_USER,
   NOTIFIER_USER,
@@ -77,7 +76,7 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
 /** The control keys that the ingest functions read. `enrol*` has the tokens, also before the migration. */
 const INGEST_CONTROL_KEYS = ['cluster', 'enrol*', 'probes']
 
-/** Enough to find the master, and to be told by netq_hello that a login is required. */
+/** Enough to find the master, and to ask for a login with netq_hello. */
 const CONNECTION_RIGHTS = 'resetchannels -@all +ping +wait +role +client|setname +fcall +time'
 const ROW_COMMANDS = '+hget +hmget +hset +hdel +hkeys +hlen +scard +sadd +srem +smembers +sismember +del'
 const APPEND_COMMANDS = '+incr +incrby +xadd'
@@ -91,24 +90,13 @@ function listIngestRights(prefix: string): string[] {
   return [...rights.split(' '), `(+hget +hmget ${controlKeys})`]
 }
 
-/**
- * Permissions of unauthenticated clients once Redis has loaded its data. While store access is open, only the
- * secret prefix confines them to the Lua functions, which run with the caller's permissions (see
- * store/lua/prelude.lua). Otherwise they have no right to any key.
- */
-export function buildDefaultUserAcl({ prefix }: ClusterSecrets, access: StoreAccessMode = 'open'): string[] {
-  return [
-    'reset',
-    'on',
-    'nopass',
-    ...(access === 'open' ? listIngestRights(prefix) : CONNECTION_RIGHTS.split(' ')),
-  ]
-}
+/** Permissions of unauthenticated clients once Redis has loaded its data: no right to any key. */
+export const DEFAULT_USER_ACL: readonly string[] = `reset on nopass ${CONNECTION_RIGHTS}`.split(' ')
 
 /** An agent's user can change the keys that end in its hostname, and append to the shared streams. */
 export function buildAgentAcl(prefix: string, hostname: string, passwordHash: string): string[] {
   const { cluster, probes, owners, log, stats, applied } = buildStoreKeys(prefix)
-  const keys = `~${prefix}d:*:${hostname} %R~${cluster} %R~${probes} %R~${owners}`
+  const keys = `~${prefix}d:*:${hostname} %R~${cluster} %R~${probes} %R~${owners} %R~${prefix}d:unaccepted`
   const rights = `reset on #${passwordHash} ${CONNECTION_RIGHTS} ${ROW_COMMANDS} ${keys}`
   return [...rights.split(' '), `(${APPEND_COMMANDS} ~${log} ~${stats} ~${applied})`]
 }

@@ -17,7 +17,6 @@ import {
   SENTINEL_MASTER_NAME,
   SENTINEL_PORT,
   SENTINEL_USER,
-  toTlsPort,
 } from '../../store/client/constants.ts'
 import { MAX_REPLICA_LAG_S } from '../../store/client/replication.ts'
 import { buildRedisAcl, buildSentinelAcl } from './acl.ts'
@@ -48,20 +47,18 @@ function hasConfigDrift(path: string, hashLine: string): boolean {
 
 /**
  * Returns the port and TLS settings of Redis or Sentinel. They present a certificate signed by the server's
- * identity, and request no client certificate because agents have none.
- * @param port the standard port
- * @param onlyTls serve only TLS, on the standard port; outgoing connections then use TLS too and require a
- *   certificate signed by a member
+ * identity, and request no client certificate because agents have none. Their own connections require a
+ * certificate signed by a member.
  */
-function formatPortSettings(port: number, onlyTls: boolean, paths: InstallPaths): string[] {
-  const { storeKey, storeCertificate, peerCaBundle } = paths
+function formatPortSettings(port: number, paths: InstallPaths): string[] {
   return [
-    `port ${onlyTls ? 0 : port}`,
-    `tls-port ${onlyTls ? port : toTlsPort(port)}`,
-    `tls-cert-file ${storeCertificate}`,
-    `tls-key-file ${storeKey}`,
+    'port 0',
+    `tls-port ${port}`,
+    `tls-cert-file ${paths.storeCertificate}`,
+    `tls-key-file ${paths.storeKey}`,
     'tls-auth-clients no',
-    ...(onlyTls ? [`tls-ca-cert-file ${peerCaBundle}`, 'tls-replication yes'] : []),
+    `tls-ca-cert-file ${paths.peerCaBundle}`,
+    'tls-replication yes',
   ]
 }
 
@@ -111,8 +108,6 @@ export interface RedisConfigParams extends ServerAddresses {
   /** Redis always starts as a replica; a master is promoted once it is up. */
   readonly follow: 'none' | { readonly ip: string }
   readonly member: boolean
-  /** Refuse clear-text connections. */
-  readonly onlyTls: boolean
 }
 
 /**
@@ -140,7 +135,7 @@ function formatRedisSettings(
 ): string {
   const { address, follow } = options
   const lines = [
-    ...formatPortSettings(REDIS_PORT, options.onlyTls, paths),
+    ...formatPortSettings(REDIS_PORT, paths),
     ...formatBindSettings(options, listBindAddresses),
     ...(address ? [`replica-announce-ip ${address}`] : []),
     `replica-announce-port ${REDIS_PORT}`,
@@ -193,7 +188,7 @@ const REDIS_CONFIG_HASH = formatConfigHash(
     resolvePaths('/'),
     deriveSecrets(''),
     '',
-    { address: undefined, follow: 'none', member: false, onlyTls: false },
+    { address: undefined, follow: 'none', member: false },
     0,
   ),
   'netq-redis.service',
@@ -223,8 +218,6 @@ export interface SentinelConfigParams extends ServerAddresses {
   readonly epoch: number
   /** The last epoch in which the local Sentinel voted. It must not vote twice in one epoch. */
   readonly votedEpoch: number
-  /** Refuse clear-text connections. */
-  readonly onlyTls: boolean
 }
 
 /**
@@ -252,7 +245,7 @@ function formatSentinelSettings(
   const replicas = order.filter((ip) => ip !== master)
   const name = SENTINEL_MASTER_NAME
   return `${[
-    ...formatPortSettings(SENTINEL_PORT, options.onlyTls, paths),
+    ...formatPortSettings(SENTINEL_PORT, paths),
     ...formatBindSettings(options),
     'protected-mode no',
     `unixsocket ${paths.sentinelSocket}`,
@@ -298,7 +291,6 @@ const SENTINEL_CONFIG_HASH = formatConfigHash(
     master: '0.0.0.0',
     epoch: 0,
     votedEpoch: 0,
-    onlyTls: false,
   }),
   'netq-sentinel.service',
 )

@@ -1,29 +1,20 @@
 import type { Redis } from 'ioredis'
 import { readUser } from './live-credentials.ts'
 
-/** Only an operator's own ACL command can close an open store, and is noticed within this time. */
+/** Only an operator's own ACL command can disable the user again, and is noticed within this time. */
 const RECHECK_INTERVAL_MS = 2000
 
-interface DefaultUserState {
-  readonly isDisabled: boolean
-  /** True if clients may use the store without a login. */
-  readonly isOpen: boolean
-}
-
-const seenOpenAt = new WeakMap<Redis, number>()
+const seenEnabledAt = new WeakMap<Redis, number>()
 
 /**
- * Reads the rights of anonymous clients. Redis 7.0 goes through all its commands to describe a user, so
- * one that is open as it should be is not read each time.
+ * True while Redis refuses anonymous clients, as it does after a start. Redis 7.0 goes through all its
+ * commands to describe a user, so one that is enabled is not read each time.
  */
-export async function readDefaultUser(admin: Redis, requiresLogins: boolean): Promise<DefaultUserState> {
+export async function isDefaultUserDisabled(admin: Redis): Promise<boolean> {
   const now = performance.now()
-  if (requiresLogins) seenOpenAt.delete(admin)
-  if (now - (seenOpenAt.get(admin) ?? -Infinity) < RECHECK_INTERVAL_MS)
-    return { isDisabled: false, isOpen: true }
-  const { flags, keys } = await readUser(admin, 'default')
+  if (now - (seenEnabledAt.get(admin) ?? -Infinity) < RECHECK_INTERVAL_MS) return false
+  const { flags } = await readUser(admin, 'default')
   const isDisabled = flags?.includes('off') === true
-  const isOpen = !isDisabled && Boolean(keys)
-  if (isOpen && !requiresLogins) seenOpenAt.set(admin, now)
-  return { isDisabled, isOpen }
+  if (!isDisabled) seenEnabledAt.set(admin, now)
+  return isDisabled
 }

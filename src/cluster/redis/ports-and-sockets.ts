@@ -3,15 +3,14 @@ import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
 import { formatEndpoint, stripBrackets } from '../../base/text/net/endpoint.ts'
 import { toClientSubnet } from '../../base/text/net/ip.ts'
-import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../store/client/constants.ts'
 import type { RedisProcess } from '../definitions/connection-stats.ts'
 
 const run = promisify(execFile)
 
-/** Returns the clear-text and TLS ports of Redis or Sentinel. */
-export function listServicePorts(program: RedisProcess): readonly [number, number] {
-  const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
-  return [port, toTlsPort(port)]
+export const SERVICE_PORTS: Readonly<Record<RedisProcess, number>> = {
+  redis: REDIS_PORT,
+  sentinel: SENTINEL_PORT,
 }
 
 /** Redis also binds the loopback address, so that local programs need not know the server's address. */
@@ -43,11 +42,11 @@ export async function killTopClientSockets(
   address: string | undefined,
   threshold: number,
 ): Promise<{ readonly ip: string; readonly connectionCount: number } | undefined> {
-  const ports = listServicePorts(program).flatMap((port) =>
+  const port = SERVICE_PORTS[program]
+  const ports =
     address === undefined
       ? [`sport = :${port}`]
-      : listBindAddresses(address).map((ip) => `src ${formatEndpoint(ip, port)}`),
-  )
+      : listBindAddresses(address).map((ip) => `src ${formatEndpoint(ip, port)}`)
   const filter = ['--no-header', '--tcp', '--numeric', 'state', 'established', `( ${ports.join(' or ')} )`]
   const { stdout } = await run('ss', filter, { maxBuffer: 2 ** 24 })
   const counts = new Map<string, number>()

@@ -1,7 +1,6 @@
 import type { Redis } from 'ioredis'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type Clock, SYSTEM_CLOCK } from '../../base/platform/clock.ts'
-import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 
@@ -13,9 +12,8 @@ const CATCH_UP_TIMEOUT_MS = 400
 export const PROMOTE_TIMEOUT_MS = 600
 const ROLE_PROBE_TIMEOUTS = { connectMs: 200, commandMs: 200 }
 
-/** Empty unless the cluster is in TLS-only mode. */
-export type PeerTlsOptions = Pick<RedisConnectOptions, 'verifyCertificate'>
-export type RedisConnector = (options: RedisConnectOptions) => Promise<Redis>
+/** Connects to the Redis of the candidate. */
+export type RedisConnector = (timeouts: typeof ROLE_PROBE_TIMEOUTS) => Promise<Redis>
 
 /**
  * Performs the master's side of a switchover without losing a write: pauses writes, has the candidate promote
@@ -33,7 +31,7 @@ export async function demoteMaster(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
-  connect: RedisConnector = connectRedis,
+  connect: RedisConnector,
 ): Promise<void> {
   // A replication ping would move the master's offset past the candidate's and force a full sync.
   const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
@@ -44,7 +42,7 @@ export async function demoteMaster(
       await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
       // A lost or late response does not prove that the promotion failed.
-      if (!(await isMaster(to, connect))) throw error
+      if (!(await isMaster(connect))) throw error
     }
     await master.call('REPLICAOF', to, REDIS_PORT)
   } finally {
@@ -85,10 +83,10 @@ export async function promoteWhenCaughtUp(
 
 const toPromotionError = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
-/** Asks a server's Redis for its role, which needs no credentials. */
-async function isMaster(host: string, connect: RedisConnector): Promise<boolean> {
+/** Asks the candidate's Redis for its role, which needs no credentials. */
+async function isMaster(connect: RedisConnector): Promise<boolean> {
   try {
-    const redis = await connect({ host, port: REDIS_PORT, ...ROLE_PROBE_TIMEOUTS })
+    const redis = await connect(ROLE_PROBE_TIMEOUTS)
     try {
       return ((await redis.call('ROLE')) as string[])[0] === 'master'
     } finally {

@@ -214,6 +214,4 @@ export interface AdminAction {
   readonly hasPreview?: true
   /** Styles the submit button as a warning. */
   readonly isDestructive?: true
-  /** Returns true for a step of the preview that advises against the action. */
-  isObjection?(step: AdminActionStep): boolean
 }

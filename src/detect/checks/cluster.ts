@@ -168,7 +168,5 @@ function checkAgentAccess(
   })
   if (hostnames.length === 0) return []
   const names = formatShortList(hostnames)
-  return [
-    `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`,
-  ]
+  return [`cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check port 6379`]
 }

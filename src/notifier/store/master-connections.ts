@@ -2,7 +2,7 @@ import { requireServiceSecrets } from '../../base/config/secrets.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { NOTIFIER_USER } from '../../store/client/constants.ts'
 import { LocalRedisConnection, type StoreHandle } from '../../store/client/local-connection.ts'
-import { logInToMember, readMemberDirectory } from './member-login.ts'
+import { logInToMember, readMemberDirectory } from '../../store/ingest/member-login.ts'
 import type { NotifierRedisConnections } from './notifier-store.ts'
 
 /** Allows for one lost SYN. */

@@ -9,9 +9,7 @@ import { registerThresholdRoutes } from '../thresholds/server/handlers.ts'
 import { registerBlueprintRoutes } from '../blueprint/server/handlers.ts'
 import { registerAuditSyslogRoutes } from '../audit-syslog/server/handlers.ts'
 import { registerSsoSettingRoutes } from '../sso/server/handlers.ts'
-import { clearTextHooks } from '../clear-text/section.ts'
 import { readAccessHooks } from '../read-access/section.ts'
-import { storeAccessHooks } from '../store-access/section.ts'
 import { enrollmentHooks } from '../enrollment/section.ts'
 
 export const settingHandlers = [
@@ -28,8 +26,6 @@ export const settingHandlers = [
 ]
 
 export const scalarSettingHooks = [
-  clearTextHooks,
   readAccessHooks,
-  storeAccessHooks,
   enrollmentHooks,
 ]

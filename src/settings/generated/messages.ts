@@ -1,7 +1,5 @@
 // Generated from ../index.ts by `npm run docs`. Do not edit.
-import { clearTextErrors } from '../clear-text/messages.ts'
 import { readAccessErrors } from '../read-access/messages.ts'
-import { storeAccessErrors } from '../store-access/messages.ts'
 import { probeErrors } from '../probes/messages.ts'
 import { enrollmentErrors } from '../enrollment/messages.ts'
 import { alertSettingErrors } from '../alerts/messages.ts'
@@ -20,7 +18,6 @@ import { thresholdErrors } from '../thresholds/messages.ts'
 import { blueprintErrors } from '../blueprint/messages.ts'
 import { auditSyslogErrors } from '../audit-syslog/messages.ts'
 import { ssoErrors } from '../sso/messages.ts'
-import { clearTextResults } from '../clear-text/messages.ts'
 import { readAccessResults } from '../read-access/messages.ts'
 import { probeResults } from '../probes/messages.ts'
 import { enrollmentResults } from '../enrollment/messages.ts'
@@ -42,9 +39,7 @@ import { auditSyslogResults } from '../audit-syslog/messages.ts'
 import { ssoResults } from '../sso/messages.ts'
 
 export const settingErrors = {
-  ...clearTextErrors,
   ...readAccessErrors,
-  ...storeAccessErrors,
   ...probeErrors,
   ...enrollmentErrors,
   ...alertSettingErrors,
@@ -66,7 +61,6 @@ export const settingErrors = {
 }
 
 export const settingResults = {
-  ...clearTextResults,
   ...readAccessResults,
   ...probeResults,
   ...enrollmentResults,

@@ -1,7 +1,5 @@
 // Generated from ../index.ts by `npm run docs`. Do not edit.
-import { clearTextSetting } from '../clear-text/schema.ts'
 import { readAccessSetting } from '../read-access/schema.ts'
-import { storeAccessSetting } from '../store-access/schema.ts'
 import { probesSetting } from '../probes/schema.ts'
 import { flowLearningSetting } from '../flow-learning/schema.ts'
 import { passiveLossSetting } from '../passive-loss/schema.ts'
@@ -11,9 +9,7 @@ import { alertSeveritySetting } from '../alerts/schema.ts'
 import { flapHoldSetting } from '../alerts/schema.ts'
 
 export const scalarSettings = [
-  clearTextSetting,
   readAccessSetting,
-  storeAccessSetting,
   probesSetting,
   flowLearningSetting,
   passiveLossSetting,

@@ -1,6 +1,5 @@
 import type { Redis } from 'ioredis'
 import { readAdminPassword } from '../../base/config/secrets.ts'
-import { readIfRegularFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER } from './constants.ts'
@@ -22,9 +21,4 @@ export async function connectAsAdmin(
   // Exempt this connection from eviction when clients together use too much memory.
   await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
   return redis
-}
-
-/** Checks the config file, which Redis rewrites at runtime, for whether the local Redis accepts only TLS. */
-export function isRedisTlsOnly({ redisConfig }: Pick<InstallPaths, 'redisConfig'>): boolean {
-  return /^port 0$/m.test(readIfRegularFile(redisConfig) ?? '')
 }

@@ -1,25 +1,30 @@
-import { createConnection, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { AbstractConnector, Redis } from 'ioredis'
-import { connectInVrf } from '../../base/platform/native/vrf.ts'
 import { connectTls } from '../../base/platform/net/tls-connect.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 
-type RedisEndpoint = { readonly host: string; readonly port: number } | { readonly path: string }
+/** Connections over the network always use TLS. */
+export interface RedisTlsEndpoint {
+  readonly host: string
+  readonly port: number
+  /** Must throw if the certificate is not the expected server's; nothing is sent then. */
+  readonly verifyCertificate: (socket: TLSSocket) => void
+  /** The VRF to connect in. If omitted, the default VRF. */
+  readonly vrf?: string
+  /** The source address. If omitted, the system chooses it. */
+  readonly localAddress?: string
+}
+
+type RedisEndpoint = RedisTlsEndpoint | { readonly path: string }
 
 export type RedisConnectOptions = RedisEndpoint & ConnectionSettings
 
 interface ConnectionSettings {
   /** If omitted, the connection uses the unauthenticated `default` user. */
   readonly login?: { readonly username: string; readonly password: string }
-  /** The VRF to connect in. If omitted, the default VRF. */
-  readonly vrf?: string
-  /** The source address. If omitted, the system chooses it. */
-  readonly localAddress?: string
   /** The connection's name in CLIENT LIST. A server that does not permit names ignores it. */
   readonly name?: string
-  /** Enables TLS. Must throw if the certificate is not the expected server's; nothing is sent then. */
-  readonly verifyCertificate?: (socket: TLSSocket) => void
   /** Timeout for establishing the connection. */
   readonly connectMs?: number
   /** Timeout for each command. */
@@ -38,9 +43,10 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
   const commandMs = options.commandMs ?? 800
   const endpoint = 'path' in options ? options.path : formatEndpoint(options.host, options.port)
   const redis = new Redis({
-    ...('path' in options ? { path: options.path } : { host: options.host, port: options.port }),
+    ...('path' in options
+      ? { path: options.path }
+      : { Connector: createConnectorClass(() => openRedisSocket(options, connectMs)) }),
     ...(options.login ?? {}),
-    ...selectConnector(options, connectMs),
     ...(options.name === undefined ? {} : { connectionName: options.name }),
     lazyConnect: true,
     connectTimeout: connectMs,
@@ -105,25 +111,12 @@ const TLS_HANDSHAKE_TIMEOUT_MS = 5000
 const KEY_EXCHANGE_GROUPS = 'X25519:prime256v1'
 let secureContext: SecureContext | undefined
 
-type TcpOptions = Extract<RedisConnectOptions, { readonly host: string }>
-
-/** Selects a custom ioredis connector for TLS, a VRF or a source address. Others use the built-in one. */
-function selectConnector(options: RedisConnectOptions, connectMs: number) {
-  if ('path' in options) return {}
-  const { vrf, localAddress, verifyCertificate } = options
-  return verifyCertificate || vrf !== undefined || localAddress !== undefined
-    ? { Connector: createConnectorClass(() => openRedisSocket(options, connectMs)) }
-    : {}
-}
-
-/** Opens the socket of a connection. Without TLS it may still be connecting. */
+/** Opens a socket, and verifies the server. */
 export async function openRedisSocket(
-  { vrf, localAddress, verifyCertificate, host, port }: TcpOptions,
+  { vrf, localAddress, verifyCertificate, host, port }: RedisTlsEndpoint,
   connectMs: number,
 ): Promise<Socket> {
   const source = localAddress === undefined ? {} : { localAddress }
-  if (!verifyCertificate)
-    return vrf === undefined ? createConnection({ host, port, ...source }) : connectInVrf(vrf, { host, port })
   const timeouts = { connectMs, handshakeMs: TLS_HANDSHAKE_TIMEOUT_MS }
   secureContext ??= createSecureContext({ ecdhCurve: KEY_EXCHANGE_GROUPS })
   const socket = await connectTls({ host, port }, { vrf, secureContext, ...source, ...timeouts })
@@ -165,11 +158,6 @@ export class RedisConnectError extends Error {
   /** True if nothing is listening at the endpoint. */
   get isNotRunning(): boolean {
     return isConnectionRefused(this.cause as Error)
-  }
-
-  /** True if the server presented a certificate or sent an error reply, as it does while loading. */
-  get hasReplied(): boolean {
-    return this.cause instanceof CertificateRejectedError || (this.cause as Error).name === 'ReplyError'
   }
 }
 

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net'
-import { openRedisSocket } from './connection.ts'
+import { openRedisSocket, type RedisTlsEndpoint } from './connection.ts'
 
 const PING = Buffer.from('PING\r\n')
 const NEWLINE = 0x0a
 /** The first byte of each kind of reply. */
 const [ERROR_REPLY, STATUS_REPLY, ECHO_REPLY] = Buffer.from('-+$')
 
-export type PingTarget = Parameters<typeof openRedisSocket>[0]
+type PingTarget = RedisTlsEndpoint & { readonly name?: string }
 
 /** An error reply, as from a Redis that is loading, still proves the path. */
 export type PingResult = 'pong' | 'error' | 'closed'

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
+import type { Redis } from 'ioredis'
 import { validateWithSchema } from '../../base/messages/schemas.ts'
 import { type LuaFunctionReply, luaFunctionReplySchema } from '../../base/protocol/redis-replies.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
-import type { DialedConnection } from './dial.ts'
 
 /**
  * How far the servers' disks have got. A write made at marker n is on disk once a value above n is reported.
@@ -22,7 +22,7 @@ export interface ClusterInfo {
   readonly servers: readonly string[]
   readonly clusterId: string
   readonly flush: FlushProgress
-  /** Certificate fingerprints by server address. Only present over TLS with a pinned server. */
+  /** Certificate fingerprints by server address. Absent in batch replies. */
   readonly certificates?: ReadonlyMap<string, string>
   /** The cluster IDs that this store had before HA was disabled and re-enabled. Absent in batch replies. */
   readonly previousClusterIds?: readonly string[]
@@ -41,17 +41,17 @@ export function parseClusterInfo(reply: LuaFunctionReply): ClusterInfo {
   return { lastAppliedSeq, servers, clusterId, flush }
 }
 
-/** Parses a hello or heartbeat reply. Certificate pins are only trusted if `secure` (received over TLS). */
-export function parseClusterInfoWithPins(reply: LuaFunctionReply, secure: boolean): ClusterInfo {
+/** Parses a hello or heartbeat reply. */
+export function parseClusterInfoWithPins(reply: LuaFunctionReply): ClusterInfo {
   const [, , , , , pins, previousIds = ''] = reply
   const info = { ...parseClusterInfo(reply), previousClusterIds: previousIds.split(' ') }
-  return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
+  return pins ? { ...info, certificates: parseCertificatePins(pins) } : info
 }
 
 /** Fetches cluster info from a master or a replica, without a hello. */
-export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
+export async function fetchClusterInfo(redis: Redis): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
-  return parseClusterInfoWithPins(validateLuaFunctionReply(raw), secure)
+  return parseClusterInfoWithPins(validateLuaFunctionReply(raw))
 }
 
 /** Parses `<address> <fingerprint> <address> <fingerprint> ...`, skipping invalid pairs. */

@@ -4,7 +4,7 @@ import { masterAddressReplySchema } from '../../base/protocol/redis-replies.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import { isAccessDenied } from '../client/connection.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
-import { type DialedConnection, dialPlaintext, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
+import { type DialedConnection, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
 import { RolePoller } from './role-poller.ts'
 import { ServerConnectionPool } from './server-connections.ts'
 import { ServerNameResolver } from './server-names.ts'
@@ -50,7 +50,7 @@ const LARGE_PAYLOAD = 'x'.repeat(2000)
  * that another server replicates from: the two are a majority. Otherwise it asks the Sentinels, and confirms
  * their choice with ROLE. A single server without a Sentinel (HA off) is the master.
  *
- * TLS connections to the replicas stay open as standby connections, so that a failover needs no handshake.
+ * Connections to the replicas stay open as standby connections, so that a failover needs no handshake.
  */
 export class MasterFinder {
   readonly servers: readonly string[]
@@ -69,7 +69,7 @@ export class MasterFinder {
   constructor(
     servers: readonly string[],
     port: number,
-    dial: RedisDialer = dialPlaintext,
+    dial: RedisDialer,
     allowStandalone: () => boolean = () => false,
   ) {
     this.servers = servers

@@ -47,34 +47,24 @@ export class ServerConnectionPool {
     const connecting = this.connections.get(key)
     this.connections.delete(key)
     const connection = await connecting?.catch(() => undefined)
-    if (connection?.redis.status === 'ready' && connection.isTrusted?.() !== false) return connection
+    if (connection?.redis.status === 'ready' && connection.isTrusted()) return connection
     connection?.redis.disconnect()
     return undefined
   }
 
-  /** Takes a connection back for reuse, or closes it if it is busy or in clear text. */
+  /** Takes a connection back for reuse, or closes it if it is busy. */
   release(host: string, port: number, connection: DialedConnection): void {
     const key = formatEndpoint(host, port)
-    const { redis, secure } = connection
+    const { redis } = connection
     const isIdle = redis.status === 'ready' && redis.commandQueue.length === 0
-    if (secure && isIdle && !this.isClosed && !this.connections.has(key))
+    if (isIdle && !this.isClosed && !this.connections.has(key))
       this.connections.set(key, Promise.resolve(connection))
     else redis.disconnect()
   }
 
-  /**
-   * Keeps only the TLS connections to these endpoints (see formatEndpoint). Clear-text connections are
-   * cheap to reopen, and the server may offer TLS by then.
-   */
+  /** Keeps only the connections to these endpoints (see formatEndpoint). */
   retain(endpoints: readonly string[]): void {
-    for (const [key, connecting] of this.connections) {
-      if (endpoints.includes(key))
-        connecting.then(
-          ({ secure }) => secure || this.drop(key, connecting),
-          () => {},
-        )
-      else this.drop(key, connecting)
-    }
+    for (const [key, connecting] of this.connections) if (!endpoints.includes(key)) this.drop(key, connecting)
   }
 
   /** Closes all connections, and opens no more. */

@@ -18,7 +18,6 @@ import {
   parseClusterInfoWithPins,
   validateLuaFunctionReply,
 } from './cluster-info.ts'
-import type { DialedConnection } from './dial.ts'
 
 /** The store permanently rejected a batch. No part of it was applied. */
 export class BatchRejectedError extends Error {
@@ -49,8 +48,8 @@ export class RetryLaterError extends Error {
 /** The servers are moving the host to the agent's new name. Say hello again shortly. */
 export class RenamePendingError extends Error {}
 
-/** The master admits only agents that are logged in, and this one has no login for its hello. */
-export class LoginRequiredError extends RequestRefusedError {}
+/** The agent has no login yet, and its hello has asked for one. Say hello again shortly. */
+export class LoginPendingError extends RequestRefusedError {}
 
 /** Another agent owns this hostname, or the servers need a later release of this one. */
 export class HostnameConflictError extends Error {}
@@ -60,7 +59,7 @@ export class ApprovalRequiredError extends HostnameConflictError {}
 
 /** The credentials that an agent presents in its hello (agent/identity/agent-secret.ts). */
 export interface AgentCredentials {
-  readonly secret?: string | undefined
+  readonly secret: string
   /** The enrollment token, if the servers require one for new hosts. */
   readonly token?: string | undefined
   /** The secret that is to replace `secret`. */
@@ -92,17 +91,14 @@ const MAX_RETRY_DELAY_MS = 60_000
 export class IngestSession {
   readonly ip: string
   private readonly redis: Redis
-  readonly secure: boolean
   private readonly host: string
   private readonly agent: string
   private readonly id = randomUUID()
   private highAvailability = false
 
-  /** @param secure true if connected over TLS with the server's pinned certificate */
-  constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
+  constructor(ip: string, redis: Redis, host: string, agent: string) {
     this.ip = ip
     this.redis = redis
-    this.secure = secure
     this.host = host
     this.agent = agent
   }
@@ -114,26 +110,17 @@ export class IngestSession {
    */
   hello(
     now: number,
-    credentials: AgentCredentials = {},
+    credentials: AgentCredentials,
     formerNames: readonly string[] = [],
   ): Promise<ClusterInfo> {
-    logIn({ redis: this.redis, secure: this.secure }, this.host, credentials)
-    return this.open(['netq_hello', ...this.listHelloArguments(now, credentials, formerNames)])
-  }
-
-  /** Offers a login only over TLS, which using it needs. The servers can so tell who would be locked out. */
-  listHelloArguments(
-    now: number,
-    { secret, token = '', nextSecret }: AgentCredentials,
-    formerNames: readonly string[],
-  ): string[] {
-    const anonymous = [this.host, this.agent, this.id, String(now)]
-    if (secret === undefined) return anonymous
+    const { secret, token = '', nextSecret } = credentials
+    logIn(this.redis, this.host, credentials)
     // Redis functions cannot see the client's address, so the agent reports its own.
     const address = this.redis.stream?.localAddress ?? ''
-    const verifiers = this.secure ? deriveAgentLogin(nextSecret ?? secret).verifiers : ''
+    const { verifiers } = deriveAgentLogin(nextSecret ?? secret)
     const rotation = nextSecret === undefined ? [] : [nextSecret]
-    return [...anonymous, secret, address, token, formerNames.join(' '), verifiers, ...rotation]
+    const proof = [secret, address, token, formerNames.join(' '), verifiers, ...rotation]
+    return this.open(['netq_hello', this.host, this.agent, this.id, String(now), ...proof])
   }
 
   /** Like `hello`, for the poller to which the master has assigned this device. */
@@ -146,7 +133,7 @@ export class IngestSession {
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
     requireSupportedMaster(parsed)
-    const cluster = parseClusterInfoWithPins(parsed, this.secure)
+    const cluster = parseClusterInfoWithPins(parsed)
     this.highAvailability = cluster.servers.length > 1
     if (this.highAvailability) await this.waitForReplica()
     return cluster
@@ -198,7 +185,7 @@ export class IngestSession {
     if (probeVersion !== undefined && addressesVersion !== undefined) heartbeat.push(addressesVersion)
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
-    const cluster = parseClusterInfoWithPins(parsed, this.secure)
+    const cluster = parseClusterInfoWithPins(parsed)
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
     return probeVersion === undefined
@@ -270,18 +257,12 @@ export class IngestSession {
 }
 
 /**
- * Sends an agent's login ahead of its next command, so that it costs no round trip. Its failure is ignored:
- * servers with open store access have no such user, and the connection then stays anonymous.
+ * Sends an agent's login ahead of its next command, so that it costs no round trip. If the server has no such
+ * user yet, the connection stays anonymous, and a hello on it asks for one.
  */
-export function logIn(
-  { redis, secure }: DialedConnection,
-  host: string,
-  credentials: AgentCredentials,
-): void {
-  const secret = credentials.nextSecret ?? credentials.secret
-  if (!secure || secret === undefined) return
+export function logIn(redis: Redis, host: string, { secret, nextSecret }: AgentCredentials): void {
   const user = AGENT_USER_PREFIX + normalizeHostname(host)
-  redis.call('AUTH', user, deriveAgentLogin(secret).password).catch(() => {})
+  redis.call('AUTH', user, deriveAgentLogin(nextSecret ?? secret).password).catch(() => {})
 }
 
 /** The store's JSON check rejects DEL and unpaired surrogates, which a program's error text may contain. */
@@ -306,12 +287,12 @@ function requireSupportedMaster([, , , , , , , protocol]: LuaFunctionReply): voi
 }
 
 /** Converts an error reply of a Lua function to the matching error class. */
-export function toFunctionError(reply: Error): Error {
+function toFunctionError(reply: Error): Error {
   const { message } = reply
   if (/NAMEINUSE|FOREIGN/.test(message))
     return new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
   if (/^NOTADMITTED /.test(message)) return new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
-  if (/^NOLOGIN /.test(message)) return new LoginRequiredError(message.replace('NOLOGIN ', ''))
+  if (/^NOLOGIN /.test(message)) return new LoginPendingError(message.replace('NOLOGIN ', ''))
   if (/^RENAMING /.test(message)) return new RenamePendingError(message.replace('RENAMING ', ''))
   if (/^RESTORING /.test(message)) return new RestoreInProgressError(message.replace('RESTORING ', ''))
   const [, code, limit, waitMs] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []

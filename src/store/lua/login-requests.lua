@@ -1,6 +1,36 @@
--- Grants and revokes logins. Called by cts-auth on the master.
+do
+-- Grants logins.
+--
+-- An agent without a login may touch no key. So its hello waits in the library's memory until cts-auth runs
+-- it with its own rights, and a repeated hello gets the result. The agent needs no other port, and its secret
+-- reaches neither a disk nor a replica. A restart or a failover only makes it ask again.
 
-local SERVER_AGENTS = CONTROL .. 'server-agents'
+-- Requests beyond the limit are dropped, and repeated by their agents.
+local MAX_REQUESTS, MAX_REQUEST_BYTES = 500, 4096
+-- An older request is from before a failover. Its agent may have a newer session.
+local REQUEST_TTL_MS = 2000
+-- Results are kept in two generations, each up to this size and age.
+local MAX_RESULTS, RESULT_TTL_MS = 2000, 15000
+
+local requests, request_count = {}, 0
+local results, result_count, results_since, older_results = {}, 0, 0, {}
+
+-- Identifies what a hello asks for, without its session, time and address. Returns nil if it is too large.
+local function identify_request(args)
+  local text = concat({ args[1], args[2], args[5] or '', args[7] or '', args[8] or '', args[9] or '',
+    args[10] or '' }, '\n')
+  return #args <= 10 and #text + #(args[6] or '') <= MAX_REQUEST_BYTES and redis.sha1hex(text) or nil
+end
+
+local function take_result(id)
+  local result = results[id] or older_results[id]
+  results[id], older_results[id] = nil, nil
+  return result
+end
+
+local function needs_login(reply)
+  return reply.err and sub(reply.err, 1, 8) == 'NOLOGIN '
+end
 
 -- netq_hello host id session agent-time [secret [address [token [former-names [verifiers [next-secret]]]]]]
 -- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
@@ -10,17 +40,53 @@ local SERVER_AGENTS = CONTROL .. 'server-agents'
 -- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
 -- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
 -- if a new host must retry later; RENAMING while the host of one of its former names is being renamed;
--- NOLOGIN if the connection's user may not do what the hello needs, so that the agent has to ask for a login.
+-- NOLOGIN if the connection's user may not do what the hello needs, which asks for a login.
 local function hello(_, args)
-  return greet(args, false)
+  local reply = greet(args, false)
+  if reply.err and not needs_login(reply) then return reply end
+  local id = identify_request(args)
+  if not id then return reply.err and refused_error('the hello is too large') or reply end
+  local result = take_result(id)
+  if reply.err and result then
+    if result.err then return result end
+    -- The grant has dealt with the former names.
+    args[8] = args[8] and ''
+    reply = greet(args, false)
+    -- The server has yet to create the user.
+    if reply.err then results[id] = result end
+  elseif reply.err then
+    if not requests[id] then
+      if request_count >= MAX_REQUESTS then return reply end
+      request_count = request_count + 1
+    end
+    requests[id] = { args = args, time = now_ms() }
+    return reply
+  end
+  requests[id] = nil
+  return reply
 end
 
--- netq_login <the arguments of netq_hello>
--- Says hello for an agent that cannot log in yet, which stores its login. Returns what netq_hello does.
-local function grant_login(_, args)
-  if not requires_login() then return refused_error('the servers do not require logins') end
-  return greet(args, true)
+-- netq_grant_logins
+-- Runs the waiting hellos, which stores the logins of the agents that are admitted. Returns their number.
+local function grant_logins()
+  local waiting, count, now = requests, request_count, now_ms()
+  requests, request_count = {}, 0
+  if result_count >= MAX_RESULTS or abs(now - results_since) >= RESULT_TTL_MS then
+    results, result_count, results_since, older_results = {}, 0, now, results
+  end
+  for id, request in pairs(waiting) do
+    if abs(now - request.time) < REQUEST_TTL_MS then results[id] = { err = greet(request.args, true).err } end
+  end
+  result_count = result_count + count
+  return count
 end
+
+register('netq_hello', hello, 'allow-oom')
+register_for_servers('netq_grant_logins', grant_logins, 'allow-oom')
+end
+-- Revokes logins, and lets the servers' own agents join and leave. Called by cts-auth on the master.
+
+local SERVER_AGENTS = CONTROL .. 'server-agents'
 
 local function revoke_host(host, owner)
   revoke_login(host, owner)
@@ -97,8 +163,6 @@ local function revoke_server(_, args)
   return hosts
 end
 
-register('netq_hello', hello, 'allow-oom')
-register_for_servers('netq_login', grant_login, 'allow-oom')
 register_for_servers('netq_revoke', revoke, 'allow-oom')
 register_for_servers('netq_server_agent', record_server_agent, 'allow-oom')
 register_for_servers('netq_enroll_server', enroll_server_agent, 'allow-oom')

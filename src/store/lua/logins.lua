@@ -1,13 +1,9 @@
 -- The agents' logins, from which each server's cts-auth creates Redis users (access/logins/README.md).
 
 local LOGINS, REVOKED, DEPARTED = DATA .. 'logins', CONTROL .. 'revoked', CONTROL .. 'departed'
--- The owner of a hostname whose agent was revoked (settings/store-access/schema.ts). No digest starts with
+-- The owner of a hostname whose agent was revoked (access/definitions/agent-login.ts). No digest starts with
 -- it.
 local REVOKED_OWNER = 'revoked'
-
-local function requires_login()
-  return call('HGET', CONTROL .. 'cluster', 'store-access') == 'enrolled'
-end
 
 -- Stores a host's login, or deletes it if `record` is nil. The revision is a time instead of a count, because
 -- a count could repeat after a failover.
@@ -17,10 +13,10 @@ local function set_login(host, record)
   call('HSET', LOGINS, '', concat(call('TIME'), '.'))
 end
 
--- Deletes a host's login. While logins are required, it also records the owner, so that neither a restore nor
--- an enrollment token lets the same agent back in.
+-- Deletes a host's login. It also records the owner, so that neither a restore nor an enrollment token lets
+-- the same agent back in.
 local function revoke_login(host, owner)
   set_login(host, nil)
   call('HDEL', DEPARTED, host)
-  if owner and #owner == 40 and requires_login() then call('HSET', REVOKED, host, owner) end
+  if owner and #owner == 40 then call('HSET', REVOKED, host, owner) end
 end

@@ -1,9 +1,6 @@
 import type { LoginEdit, LoginEditResult } from '../../access/definitions/agent-login.ts'
 import { formatServerHost } from '../../cluster/definitions/server-host.ts'
-import type { StoreAccessMode } from '../../settings/store-access/schema.ts'
-import { storeAccessSetting } from '../../settings/store-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { readInitializedSetting } from './scalar.ts'
 
 /** The SHA-256 of an agent's Redis password, and of its node's read key. */
 export interface StoredLogin {
@@ -11,8 +8,6 @@ export interface StoredLogin {
   readonly readKeyHash: string
 }
 
-/** The errors with which netq_hello refuses an agent. Any other means that the master cannot decide. */
-const REFUSAL_PATTERN = /^(REFUSED|NAMEINUSE|NOTADMITTED|RENAMING|RESTORING|LIMITED) /
 /** A hostname becomes part of an ACL rule, so it is checked again. */
 const HOSTNAME_PATTERN = /^[a-z\d][a-z\d._-]{0,252}$/
 
@@ -43,9 +38,6 @@ export async function readLogins({ redis, keys }: StoreHandle): Promise<Map<stri
 export const readLoginRevision = ({ redis, keys }: StoreHandle): Promise<string | null> =>
   redis.hget(keys.logins, '')
 
-export const readStoreAccess = (store: StoreHandle): Promise<StoreAccessMode | undefined> =>
-  readInitializedSetting(store, storeAccessSetting)
-
 export const formatServerAgent = (agent: { server: string; secret: string; token: string }): string =>
   `${agent.server} ${agent.secret} ${agent.token}`
 
@@ -54,12 +46,6 @@ export async function writeLoginEdit(
   edit: LoginEdit,
 ): Promise<LoginEditResult> {
   switch (edit.do) {
-    case 'grant':
-      return call('netq_login', ...edit.hello).then(
-        () => ({}),
-        (error: Error) =>
-          REFUSAL_PATTERN.test(error.message) ? { refusal: error.message } : Promise.reject(error),
-      )
     case 'revoke':
       return { revoked: (await call('netq_revoke', edit.host)) as string[] }
     case 'record-server':

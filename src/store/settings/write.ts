@@ -92,7 +92,7 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
       return { outcome: await call('netq_token', 'enrollment-tokens', edit.do, ...args), changed }
     },
   },
-  logins: { showCommand: () => 'netq show store-access', write: writeLoginEdit },
+  logins: { showCommand: () => 'netq show enrollment', write: writeLoginEdit },
   labels: {
     showCommand: () => 'netq show labels',
     write: async (call, edit) => ({

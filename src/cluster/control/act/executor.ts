@@ -5,8 +5,9 @@ import { getBoundAddress } from '../../../base/platform/net/server-addresses.ts'
 import { REDIS_PORT, REPLICA_USER } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { PingConnection } from '../../../store/client/ping-connection.ts'
+import { requireSigner } from '../../../store/ingest/dial.ts'
 import type { ProposalRejection } from '../../definitions/server-report.ts'
-import { buildDefaultUserAcl } from '../../redis/acl.ts'
+import { DEFAULT_USER_ACL } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
 import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
@@ -23,7 +24,6 @@ import { formatCertificatePins } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
 import { MigrationExecutor } from './migration.ts'
 import { RedisLauncher } from './redis-launcher.ts'
-import { getPeerTlsOptions, setRedisTlsOnly, shouldStartTlsOnly, TlsSwitchCompleter } from './redis-tls.ts'
 import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
@@ -40,7 +40,6 @@ const PEER_PING_TIMEOUT_MS = 3000
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
   private readonly deps: ExecutorOptions
-  private readonly tlsSwitch: TlsSwitchCompleter
   readonly restore: RestoreExecutor
   readonly migration: MigrationExecutor
   private readonly redisLauncher: RedisLauncher
@@ -62,7 +61,6 @@ export class ActionExecutor {
     // A standalone server can appear as a new master only because its address changed.
     this.promotionCause = MASTER_CHANGE_CAUSES[deps.state.desired?.formed ? 'failover' : 'address']
     this.outdated = new Set(deps.outdated)
-    this.tlsSwitch = new TlsSwitchCompleter(deps)
     this.membership = new MembershipExecutor(deps, deps.keys)
     const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
     this.restore = new RestoreExecutor(context)
@@ -81,32 +79,22 @@ export class ActionExecutor {
     return this.redisLauncher.isAofCorrupt
   }
 
-  /** A member without data may be about to copy a store that requires logins. AclSynchronizer follows up. */
-  private enableClients({ mine: { redis, desired } }: ControlDecisionInput): Promise<void> {
-    const isClosed = redis?.storeAccess === 'enrolled' || (desired?.formed && redis?.clusterId === '')
-    const acl = buildDefaultUserAcl(this.secrets, isClosed ? 'enrolled' : 'open')
-    return this.call('ACL', 'SETUSER', 'default', ...acl)
-  }
-
   /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlDecisionInput): Promise<void> {
     const { paths, files, local, services, state } = this.deps
-    if (files.updatePeerCaBundle(view) && view.mine.redis?.onlyTls) {
+    if (files.updatePeerCaBundle(view)) {
       // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
-      await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
-      if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
+      if (view.mine.sentinel) this.outdated.add('sentinel')
+      if (view.mine.redis) await this.call('CONFIG', 'SET', 'tls-ca-cert-file', paths.peerCaBundle)
     }
     // A standalone server has no Sentinel whose restart would clear this.
     if (!view.mine.desired && !view.mine.sentinel) this.outdated.delete('sentinel')
-    await this.tlsSwitch.run(view)
     if (view.mine.redis && !view.mine.redis.isRelayed) this.deps.relay.close()
     switch (action.do) {
       case 'nothing':
         return
       case 'start-redis':
-        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, files))
-      case 'refuse-clear-text':
-        return setRedisTlsOnly(await local.redis(), paths, action.enabled)
+        return this.redisLauncher.start(action.as)
       case 'follow':
         return action.isRelayed ? this.followThroughRelay(action.master) : this.follow(action.master)
       case 'pause-sync':
@@ -122,7 +110,7 @@ export class ActionExecutor {
         return this.redisLauncher.archiveCorruptData(view)
       case 'enable-clients':
         this.redisLauncher.resetLoadState()
-        return this.enableClients(view)
+        return this.call('ACL', 'SETUSER', 'default', ...DEFAULT_USER_ACL)
       case 'promote':
         await this.collectVotes(action.epoch, view)
         return this.promote(MASTER_CHANGE_CAUSES.election)
@@ -217,7 +205,10 @@ export class ActionExecutor {
     const localAddress = getBoundAddress(this.deps)
     const source = localAddress === undefined ? {} : { localAddress }
     const target = { host: ip, port: REDIS_PORT, name: 'master-probe', ...source }
-    return PingConnection.open({ ...target, ...getPeerTlsOptions(this.deps, ip) }, PEER_PING_TIMEOUT_MS)
+    return PingConnection.open(
+      { ...target, verifyCertificate: requireSigner(this.deps.state.pin(ip)) },
+      PEER_PING_TIMEOUT_MS,
+    )
   }
 
   /** Sends a command to the local Redis. */

@@ -30,11 +30,8 @@ export function formatCertificatePins(view: ControlDecisionInput): string {
     .join(' ')
 }
 
-function getPublishablePin({ redis, fingerprint, outdated }: ServerReport): string | undefined {
-  const offersTls =
-    redis?.tls === true && !outdated?.includes('sentinel') && FINGERPRINT_PATTERN.test(fingerprint)
-  return offersTls ? fingerprint : undefined
-}
+const getPublishablePin = ({ fingerprint }: ServerReport): string | undefined =>
+  FINGERPRINT_PATTERN.test(fingerprint) ? fingerprint : undefined
 
 /** A longer pause between runs means that this server was not the master, so its state is stale. */
 const STALE_AFTER_MS = 5000

@@ -5,13 +5,13 @@ import {
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
+import { requireSigner } from '../../../store/ingest/dial.ts'
 import type { ClusterMembership } from '../../definitions/server-report.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
-import { getPeerTlsOptions } from './redis-tls.ts'
 
 /** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
 const REPLICA_ACK_TIMEOUT_MS = 400
@@ -101,8 +101,14 @@ export class MembershipExecutor {
   private async detach(host: string, port: number, command: [string, ...string[]]): Promise<void> {
     try {
       const login = { username: SENTINEL_USER, password: this.keys.secrets.sentinel }
-      const tls = getPeerTlsOptions(this.deps, host)
-      const redis = await this.deps.connectRemote({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
+      const verifyCertificate = requireSigner(this.deps.state.pin(host))
+      const redis = await this.deps.connectRemote({
+        host,
+        port,
+        login,
+        verifyCertificate,
+        ...DETACH_TIMEOUTS,
+      })
       await redis.call(...command).finally(() => redis.disconnect())
       this.deps.log.info(
         `detached ${formatEndpoint(host, port)}: it was removed from the cluster but is still running`,

@@ -27,7 +27,7 @@ export class RedisLauncher {
     return this.aofProblem !== undefined
   }
 
-  async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
+  async start(as: 'fenced' | { replicaOf: string }): Promise<void> {
     const { paths, files, clock, address, bindAddress, state } = this.deps
     await files.checkData()
     const now = clock.monotonicNow()
@@ -40,7 +40,7 @@ export class RedisLauncher {
     this.failedLoads++
     this.startedAt = now
     const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'none' : { ip: as.replicaOf }
-    const options = { address, bindAddress, follow, member: state.desired?.formed === true, onlyTls }
+    const options = { address, bindAddress, follow, member: state.desired?.formed === true }
     await files.prepareRedis(this.deps.secrets(), options)
     await this.deps.services.start('redis')
     this.deps.outdated.delete('redis')

@@ -33,7 +33,7 @@ export class SentinelLauncher {
     const { files, clock, bindAddress, services, local, state } = this.deps
     const { order, clusterId } = state.desired!
     const address = requireAddressDependency(this.deps.address)
-    const options = { address, bindAddress, order, clusterId, master, onlyTls: files.isRedisTlsOnly() }
+    const options = { address, bindAddress, order, clusterId, master }
     const secrets = this.deps.secrets()
     await services.stop('sentinel')
     const previous = files.readSentinelEpochs()

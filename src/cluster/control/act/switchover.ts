@@ -1,6 +1,7 @@
+import { REDIS_PORT } from '../../../store/client/constants.ts'
+import { requireSigner } from '../../../store/ingest/dial.ts'
 import { demoteMaster, promoteWhenCaughtUp, type RedisConnector } from '../../redis/switchover.ts'
 import { type ActionContext, requireAddressDependency } from './deps.ts'
-import { getPeerTlsOptions } from './redis-tls.ts'
 
 /** Executes this server's side of a switchover, as the old master or as the candidate. */
 export class SwitchoverExecutor {
@@ -13,8 +14,12 @@ export class SwitchoverExecutor {
   async demote(to: string): Promise<void> {
     const peers = requireAddressDependency(this.deps.peers)
     const redis = await this.deps.local.redis()
-    const connect: RedisConnector = (options) =>
-      this.deps.connectRemote({ ...options, ...getPeerTlsOptions(this.deps, to) })
+    const candidate = {
+      host: to,
+      port: REDIS_PORT,
+      verifyCertificate: requireSigner(this.deps.state.pin(to)),
+    }
+    const connect: RedisConnector = (timeouts) => this.deps.connectRemote({ ...candidate, ...timeouts })
     await demoteMaster(redis, to, (offset) => peers.promote(to, offset), connect)
     await peers.wakeUp(to)
   }

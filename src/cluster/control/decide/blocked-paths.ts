@@ -1,4 +1,4 @@
-import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
+import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
 import type { BlockedPath } from '../../definitions/blocked-paths.ts'
 import { PEER_PORT } from '../../definitions/peer.ts'
@@ -12,12 +12,11 @@ import type { ControlDecision, ControlDecisionInput } from './types.ts'
  * successor has that data.
  */
 
-const isPortBlocked = (from: ServerReport, to: string, ...ports: readonly number[]): boolean =>
-  from.blockedPaths.some(({ server, port }) => server === to && ports.includes(port))
+const isPortBlocked = (from: ServerReport, to: string, port: number): boolean =>
+  from.blockedPaths.some((path) => path.server === to && path.port === port)
 
 /** True if `from` cannot connect to the Redis of `to`, as a replica or an agent must. */
-export const isRedisBlocked = (from: ServerReport, to: string): boolean =>
-  isPortBlocked(from, to, REDIS_PORT, toTlsPort(REDIS_PORT))
+export const isRedisBlocked = (from: ServerReport, to: string): boolean => isPortBlocked(from, to, REDIS_PORT)
 
 export const isPeerPortBlocked = (from: ServerReport, to: string): boolean =>
   isPortBlocked(from, to, PEER_PORT)

@@ -44,7 +44,6 @@ import {
   isReadyForSentinel,
   toStartSentinelAction,
 } from './sentinel-restarts.ts'
-import { decideTlsMode } from './tls-mode.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
@@ -65,9 +64,14 @@ const toReason = controllerReasons.create
  * (cluster/control/act/executor.ts), so a partial partition cannot elect two masters.
  */
 export function decideNextAction(view: ControlDecisionInput): ControlDecision {
-  const { desired, damage, redis } = view.mine
+  const { desired, damage, redis, sentinel, unsaved } = view.mine
   // An operator can start the unit, and Redis loads a truncated file without complaint.
   if (damage && redis) return toDecision({ do: 'stop-redis' }, 'damaged-running')
+  // A process that has run through an upgrade may still speak clear text, in which no server can reach it.
+  if (sentinel && !sentinel.onlyTls)
+    return toDecision({ do: 'stop-sentinel' }, 'settings-outdated', { service: 'sentinel' })
+  if (redis && !redis.loading && !redis.onlyTls && !unsaved)
+    return toDecision({ do: 'stop-redis' }, 'settings-outdated', { service: 'redis' })
   if (!desired) return decideStandalone(view)
   if (!desired.formed) return decideFormation(view, desired.order)
   return decideMember(view, desired.order)
@@ -104,11 +108,7 @@ function decideStandalone(view: ControlDecisionInput): ControlDecision {
   if (!isConfigApplied) return toDecision({ do: 'apply-settings', minReplicas: 0 }, 'alone-settings')
   const migration = decideMigration(view, new Map([[view.self, mine]]), [view.self])
   if (migration && 'action' in migration) return migration
-  return (
-    decideTlsMode(view, redis, new Map()) ??
-    decideRetry(view) ??
-    decideStandaloneRestore(view, migration?.wait ?? toReason('alone'))
-  )
+  return decideRetry(view) ?? decideStandaloneRestore(view, migration?.wait ?? toReason('alone'))
 }
 
 function decideFormation(view: ControlDecisionInput, order: readonly string[]): ControlDecision {
@@ -182,7 +182,6 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
 
   const maintenance =
     decideRetry(view) ??
-    decideTlsMode(view, members.get(master ?? '')?.redis, members) ??
     decideStaleSentinelRestart(view, members, order, master) ??
     decideDisagreeingSentinelRestart(view, members, sentinelMaster) ??
     decideRollingRestart(view, members, order)

@@ -62,7 +62,6 @@ export type ControlAction =
   | { readonly do: 'join'; readonly member: string }
   | { readonly do: 'enable-clients' }
   /** Enables or disables TLS-only mode. */
-  | { readonly do: 'refuse-clear-text'; readonly enabled: boolean }
   | { readonly do: 'promote'; readonly epoch: number }
   | { readonly do: 'promote-standalone' }
   | { readonly do: 'apply-settings'; readonly minReplicas: 0 | 1 }

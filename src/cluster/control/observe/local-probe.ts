@@ -12,7 +12,7 @@ import type { RedisReport, SentinelReport, UnsavedData } from '../../definitions
 import type { ReplicationRelay } from '../../peers/replication-relay.ts'
 import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
-import { readDefaultUser } from '../../redis/default-user.ts'
+import { isDefaultUserDisabled } from '../../redis/default-user.ts'
 import { readStoreEngine } from '../../redis/engine.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
 
@@ -82,9 +82,11 @@ async function probeService<T>(
 
 const CLUSTER_FIELDS = [
   ...['format', 'marker-epoch', 'marker-n', 'marker-time', 'id', 'generation'],
-  ...['servers', 'alone', 'certificates', 'clear-text', 'store-access'],
+  ...['servers', 'alone', 'certificates'],
 ]
 const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored', 'drill']
+/** In a rolling upgrade, a server of 0.5.0 would switch to clear text if its master did not report these. */
+const FIXED_MODES = { tls: true, clearText: 'refused', storeAccess: 'enrolled' } as const
 
 async function readRedisReport(
   redis: Redis,
@@ -96,7 +98,7 @@ async function readRedisReport(
   const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
   pipeline.info('replication', 'persistence', 'memory', 'clients', 'stats')
-  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port', 'masteruser')
+  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'masteruser')
   pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
   const [results, engine] = await Promise.all([pipeline.exec(), readStoreEngine(redis)])
@@ -111,22 +113,20 @@ async function readRedisReport(
   const master = fields.text('role') === 'master'
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
   const stored = (cluster as (string | null)[] | undefined) ?? []
-  const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates, clearText] =
-    stored
+  const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates] = stored
   // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStoreFormat(format)
   const linkUp = fields.text('master_link_status') === 'up'
   const loading = fields.text('loading') === '1'
   // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
   const syncFailed = !master && !linkUp && !loading && fields.text('aof_enabled') === '0'
-  const requiresLogins = stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled'
   // Redis reports its working directory, or '' if that was deleted.
   const directory = settings.get('dir') ?? dataDirectory
   const isDirectoryGone =
     directory !== dataDirectory && directory !== (await realpath(dataDirectory).catch(() => undefined))
-  const [disk, defaultUser] = await Promise.all([
+  const [disk, isClosed] = await Promise.all([
     statfs(directory).catch(() => statfs(dirname(dataDirectory))),
-    readDefaultUser(redis, requiresLogins),
+    isDefaultUserDisabled(redis),
   ])
   return {
     role: master ? 'master' : 'replica',
@@ -150,7 +150,7 @@ async function readRedisReport(
     everLinked: !master && !syncFailed && fields.number('master_link_down_since_seconds') !== -1,
     loading,
     ...(syncFailed ? { syncFailed } : {}),
-    ...(defaultUser.isDisabled ? { closed: true } : {}),
+    ...(isClosed ? { closed: true } : {}),
     offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
     replicas: fields.listOnlineReplicas(),
     minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),
@@ -162,13 +162,10 @@ async function readRedisReport(
     clusterId: clusterId ?? '',
     generation: Number(generation ?? 0),
     servers: alone ? [alone] : servers ? servers.split(' ') : [],
-    ...(Number(settings.get('tls-port') ?? 0) > 0 ? { tls: true } : {}),
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(isUnmigrated(format) ? { isUnmigrated: true } : {}),
     ...(certificates ? { certificates } : {}),
-    ...(clearText === 'refused' ? { clearText } : {}),
-    ...(requiresLogins ? { storeAccess: 'enrolled' } : {}),
-    ...(requiresLogins && defaultUser.isOpen ? { isStillOpen: true } : {}),
+    ...FIXED_MODES,
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }
 }

@@ -1,27 +1,21 @@
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
+import type { RedisTlsEndpoint } from '../../../store/client/connection.ts'
 import { PingConnection } from '../../../store/client/ping-connection.ts'
 import type { PathProblem } from '../../definitions/blocked-paths.ts'
 import { PEER_PORT } from '../../definitions/peer.ts'
-import type { PeerTlsOptions } from '../../redis/switchover.ts'
 
 /** Allows for one lost SYN. */
 const TIMEOUT_MS = 2000
 /** Exceeds a jumbo frame, so that the request and its echo each need a packet of the full MTU. */
 const LARGE_PAYLOAD = 'x'.repeat(10_000)
 
-export interface PathTarget extends PeerTlsOptions {
-  readonly host: string
-  readonly port: number
-  readonly localAddress?: string
-}
-
 /**
  * Tests a port of another server on a new connection, because a stateful firewall keeps passing established
  * ones. An error reply, as from a Redis that is loading or at its connection limit, also proves the path.
  * @returns undefined if the path works
  */
-export async function probePath(target: PathTarget): Promise<PathProblem | undefined> {
+export async function probePath(target: RedisTlsEndpoint): Promise<PathProblem | undefined> {
   if (target.port === PEER_PORT) return probeTcpPort(target)
   const connection = await PingConnection.open(target, TIMEOUT_MS)
   if (!connection) return 'no-connection'
@@ -35,7 +29,7 @@ export async function probePath(target: PathTarget): Promise<PathProblem | undef
 }
 
 /** The polls of the control loop test the rest of this path, on their kept connections. */
-async function probeTcpPort(target: PathTarget): Promise<PathProblem | undefined> {
+async function probeTcpPort(target: RedisTlsEndpoint): Promise<PathProblem | undefined> {
   const socket = createConnection(target)
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(TIMEOUT_MS) })

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/platform/clock.ts'
-import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../store/client/constants.ts'
 import type { BlockedPath, PathProblem } from '../../definitions/blocked-paths.ts'
 import { PEER_PORT } from '../../definitions/peer.ts'
 import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
@@ -33,8 +33,6 @@ export class PathTester {
   private readonly probe: ControlEnvironment['probePath']
   private readonly clock: Clock
   private peers = new Map<string, PeerState>()
-  /** Servers need not allow the agents' TLS port among each other, so it counts once it has worked to any. */
-  private hasTlsPortWorked = false
 
   constructor({ probePath, clock }: Pick<ControlEnvironment, 'probePath' | 'clock'>) {
     this.probe = probePath
@@ -52,8 +50,7 @@ export class PathTester {
       // What failed while a server was down says nothing about its paths.
       const hasReturned = report !== undefined && !known?.hasReport
       const paths = new Map([...(known?.paths ?? [])].filter(([, { isConfirmed }]) => isConfirmed))
-      if (report?.redis?.onlyTls) paths.delete(toTlsPort(REDIS_PORT))
-      for (const port of listPortsToTest(mine, report)) {
+      for (const port of listPortsToTest(report)) {
         const earlier = hasReturned ? paths.get(port) : known?.paths.get(port)
         const state = earlier ?? { nextTestAt: Number.NEGATIVE_INFINITY }
         state.isConfirmed ||= report !== undefined && this.isBlocked(state)
@@ -89,10 +86,8 @@ export class PathTester {
     const startedAt = this.clock.monotonicNow()
     state.nextTestAt = Number.POSITIVE_INFINITY
     const problem = (await this.probe(ip, port)) ?? known
-    const isTlsPort = port === toTlsPort(REDIS_PORT)
-    this.hasTlsPortWorked ||= isTlsPort && !problem
     const { since = startedAt, count = 0 } = state.failure ?? {}
-    const hasFailed = problem !== undefined && (!isTlsPort || this.hasTlsPortWorked)
+    const hasFailed = problem !== undefined
     state.failure = hasFailed ? { since, count: count + 1, problem } : undefined
     state.isConfirmed = hasFailed && state.isConfirmed === true
     state.nextTestAt = hasFailed
@@ -101,20 +96,11 @@ export class PathTester {
   }
 }
 
-/** Omits the ports of a process that is down or switching its TLS mode, which the server's status shows. */
-function listPortsToTest(mine: ServerReport, peer: ServerReport | undefined): number[] {
+/** Omits the ports of a process that is down, which the server's status shows. */
+function listPortsToTest(peer: ServerReport | undefined): number[] {
   if (!peer) return [REDIS_PORT, PEER_PORT]
   const { redis, sentinel } = peer
-  const isSameMode = [mine.sentinel, redis, sentinel].every(
-    (service) => !service || !service.onlyTls === !mine.redis?.onlyTls,
-  )
-  const hasRedis = isSameMode && redis !== undefined && !redis.loading
-  return [
-    ...(hasRedis ? [REDIS_PORT] : []),
-    ...(hasRedis && redis.tls && !redis.onlyTls ? [toTlsPort(REDIS_PORT)] : []),
-    PEER_PORT,
-    ...(isSameMode && sentinel ? [SENTINEL_PORT] : []),
-  ]
+  return [...(redis && !redis.loading ? [REDIS_PORT] : []), PEER_PORT, ...(sentinel ? [SENTINEL_PORT] : [])]
 }
 
 /** The polls and the local Sentinel also test passwords and certificates, which a probe does not use. */

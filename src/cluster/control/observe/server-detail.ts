@@ -99,7 +99,6 @@ export function buildServerDetail(
       ['Last heartbeat age', heartbeatAge],
       ['Batches applied', String(redis.applied)],
     )
-    if (redis.onlyTls) rows.push(['Clear text', 'refused'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = !redis.diskOk ? 'the last write failed' : report.unsaved ? 'incomplete' : 'ok'

@@ -1,3 +1,4 @@
+import { REVOKED_OWNER } from '../../../access/definitions/agent-login.ts'
 import { formatAge } from '../../../base/text/format/duration.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { formatTable } from '../../../base/text/format/table.ts'
@@ -11,7 +12,6 @@ import {
 import { POLLED_OWNER } from '../../../poller/definitions/poll-status.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
-import { REVOKED_OWNER } from '../../store-access/schema.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS } from '../modes.ts'
 import { MAX_PENDING_AGENTS, PENDING_AGENT_TTL_MS, type PendingAgent } from '../schema.ts'
 

@@ -8,7 +8,6 @@ import { ADDRESSES, THREE, type World } from './simulator/world.ts'
 
 const [A, B, C] = ADDRESSES
 const REDIS = 6379
-const TLS = 6380
 const PEER = 9001
 const SENTINEL = 26379
 const SEEDS = [1, 2, 3]
@@ -61,7 +60,7 @@ async function delayReplicaC(world: World): Promise<void> {
 describe('the status', () => {
   test.each([
     [[REDIS], undefined, `blocked from ${A} on port 6379 and from ${C} on port 6379`],
-    [[REDIS, TLS, SENTINEL], C, `blocked from ${C} on ports 6379, 6380, 26379`],
+    [[REDIS, SENTINEL], C, `blocked from ${C} on ports 6379, 26379`],
     [[PEER], C, `blocked from ${C} on port 9001`],
   ])('names the closed ports %j of a replica, until they open', async (ports, from, status) => {
     const world = await createCluster(1)
@@ -72,29 +71,6 @@ describe('the status', () => {
     expect(listMasters(world)).toEqual([A])
     world.heal()
     await world.run(4000)
-    expect(await readStatuses(world, A)).toEqual(['ok', 'ok', 'ok'])
-  })
-
-  test.each([
-    [THREE, /^ok$/],
-    [[B], /^blocked .* 6380$/],
-  ])("counts the agents' TLS port only if some server allows it (closed on %j)", async (closed, status) => {
-    const world = await createCluster(1)
-    for (const ip of closed) world.closePorts(ip, [TLS])
-    for (const ip of THREE) {
-      world.server(ip).killDaemon()
-      world.server(ip).boot()
-    }
-    await world.run(DETECTION_MS)
-    expect(await readStatuses(world, A)).toEqual(['ok', expect.stringMatching(status), 'ok'])
-  })
-
-  test('forgets the TLS port once clear text is refused, which closes it', async () => {
-    const world = await createCluster(1)
-    world.closePorts(B, [TLS])
-    await world.run(DETECTION_MS)
-    world.server(A).redis!.write({ clearText: 'refused' })
-    await world.run(30_000)
     expect(await readStatuses(world, A)).toEqual(['ok', 'ok', 'ok'])
   })
 

@@ -39,7 +39,7 @@ function createExecutor(): ActionExecutor {
     state,
     local: { redis: async () => redis, sentinel: async () => redis },
     peers: { vote: async (ip: string) => voters.includes(ip) },
-    files: { updatePeerCaBundle: () => false, isRedisTlsOnly: () => false },
+    files: { updatePeerCaBundle: () => false },
     relay: { close: () => {} },
     outdated: ['redis'],
     log: { info: () => {}, warning: () => {}, error: () => {} },

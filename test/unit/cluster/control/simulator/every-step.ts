@@ -19,8 +19,7 @@ export interface Interruption {
 }
 
 /** Steps on which other servers act, or which change who may write. */
-const VISIBLE_STEP =
-  /cluster\.json|keyring|FCALL|REPLICAOF|SLAVEOF|PUBLISH|PAUSE|priority|SET (tls-)?port|safety/
+const VISIBLE_STEP = /cluster\.json|keyring|FCALL|REPLICAOF|SLAVEOF|PUBLISH|PAUSE|priority|safety/
 /** Those, and the steps that outlive a process. The others only change the memory of a process that dies. */
 const LASTING_STEP = new RegExp(`${VISIBLE_STEP.source}|secrets|archive|FUNCTION|REWRITE|FLUSHCONFIG| stop `)
 

@@ -142,7 +142,7 @@ export async function connectRemote(process: FakeProcess, options: RedisConnectO
   const service = port === REDIS_PORT ? 'redis' : 'sentinel'
   const connection = new FakeConnection(process, process.server.world.server(host), service)
   const { accounts, onlyTls } = connection.target
-  if (onlyTls !== (verifyCertificate !== undefined)) throw new Error(`${host} is in another TLS mode`)
+  if (!onlyTls || !verifyCertificate) throw new Error(`the TLS handshake with ${host} failed`)
   if (login && !accounts.get(login.username).includes(toPassword(login.password).hash))
     throw new Error('WRONGPASS')
   return connection as unknown as Redis

@@ -78,7 +78,6 @@ export function createFakeRedisFiles(process: FakeProcess): RedisFiles {
       }),
     readSentinelEpochs: () => disk.sentinelConfig ?? { epoch: 0, votedEpoch: 0 },
     handOver: async () => {},
-    isRedisTlsOnly: () => disk.redisConfig?.onlyTls === true,
     updatePeerCaBundle: () => false,
     findAofProblem: async () => undefined,
     moveDataToArchive,

@@ -118,10 +118,7 @@ function runConfigCommand(server: ModelServer, [, verb, ...args]: readonly strin
   const redis = server.redis!
   if (verb === 'GET')
     return [args[0], args[0] === 'masterauth' ? redis.password.text : redis.settings[args[0]!]]
-  if (verb === 'REWRITE') {
-    server.disk.redisConfig = { ...server.disk.redisConfig!, onlyTls: redis.onlyTls }
-    return 'OK'
-  }
+  if (verb === 'REWRITE') return 'OK'
   for (let i = 0; i < args.length; i += 2) setConfig(redis, args[i]!, args[i + 1]!)
   return 'OK'
 }
@@ -130,8 +127,6 @@ function setConfig(redis: ModelRedis, name: string, value: string): void {
   if (name === 'min-replicas-to-write') redis.minReplicas = Number(value)
   else if (name === 'replica-priority') redis.priority = Number(value)
   else if (name === 'masterauth') redis.password = toPassword(value)
-  else if (name === 'port') redis.onlyTls = value === '0'
-  else if (name === 'tls-replication') redis.replicatesOverTls = value === 'yes'
   else redis.settings[name] = value
 }
 
@@ -149,7 +144,6 @@ function runClientCommand(server: ModelServer, command: readonly string[]): unkn
   else if (filter === 'TYPE') redis.reconnect()
   else if (filter === 'ID')
     world.servers.find((other) => other.redis?.run === Number(value))?.redis?.reconnect()
-  else if (value === 'default') redis.hasClearTextClients = !redis.onlyTls
   return 'OK'
 }
 

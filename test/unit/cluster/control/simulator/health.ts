@@ -52,22 +52,19 @@ function findMemberProblem(server: ModelServer, master: ModelServer, order: read
   if (redis?.role !== 'master' && (redis?.follows !== master.ip || !redis.link))
     return `${ip} does not follow the master`
   if (redis.priority !== 100) return `${ip} has the priority ${redis.priority}`
-  if (redis.onlyTls !== (master.redis!.data.clearText === 'refused')) return `${ip} is in the wrong TLS mode`
   if (!sentinel || sentinel.master !== master.ip) return `the Sentinel of ${ip} does not name ${master.ip}`
-  if (sentinel.isSlow || sentinel.onlyTls !== redis.onlyTls) return `the Sentinel of ${ip} has wrong settings`
+  if (sentinel.isSlow || !sentinel.onlyTls) return `the Sentinel of ${ip} has wrong settings`
   const { knows, others, quorum, failover } = sentinel.report(world)
   if (failover || !quorum || others !== 2 || knows.some((known) => !order.includes(known)))
     return `the Sentinel of ${ip} knows ${knows.join(' ')}`
   return undefined
 }
 
-function findRedisProblem({ ip, redis, disk }: ModelServer): string | undefined {
-  const { isClosed, data, onlyTls, replicatesOverTls, hasClearTextClients } = redis!
+function findRedisProblem({ ip, redis }: ModelServer): string | undefined {
+  const { isClosed, data, onlyTls } = redis!
   if (isClosed) return `${ip} rejects clients`
   if (data.staged) return `${ip} still has a staged backup`
-  if (disk.redisConfig!.onlyTls !== onlyTls) return `the redis.conf of ${ip} has the wrong TLS mode`
-  if (replicatesOverTls !== onlyTls) return `${ip} would replicate in the wrong TLS mode`
-  return onlyTls && hasClearTextClients ? `${ip} still has clear-text clients` : undefined
+  return onlyTls ? undefined : `${ip} speaks clear text`
 }
 
 function findLateAgent({ world, redis }: ModelServer): string | undefined {

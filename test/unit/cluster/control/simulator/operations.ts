@@ -63,19 +63,6 @@ function replaceServer(order: readonly string[], on: string): Operation {
   }
 }
 
-function setClearText(clearText: 'refused' | undefined): Operation {
-  return {
-    begin(world) {
-      world.server(A).redis!.write({ clearText })
-      // The command succeeds once a replica has the setting.
-      for (const ip of [B, C]) world.server(ip).redis!.data = world.server(A).redis!.data
-    },
-    findProblem: (world) =>
-      findClusterProblem(world, THREE) ??
-      (findMaster(world).redis!.data.clearText === clearText ? undefined : 'the setting is lost'),
-  }
-}
-
 export const OPERATIONS = {
   'forming a cluster': {
     async prepare() {
@@ -134,15 +121,14 @@ export const OPERATIONS = {
       findClusterProblem(world, THREE) ??
       (world.server(A).daemon!.keys.keyring.active.serial === 1 ? undefined : 'not rotated exactly once'),
   },
-  'refusing clear text': setClearText('refused'),
-  'allowing clear text': {
-    ...setClearText(undefined),
-    async prepare() {
-      const world = await createCluster(0)
-      setClearText('refused').begin(world)
-      await reach(world, () => findClusterProblem(world, THREE))
-      return world
+  'an upgrade that left Redis and Sentinel running in clear text': {
+    begin(world) {
+      for (const { redis, sentinel } of THREE.map((ip) => world.server(ip))) {
+        redis!.onlyTls = false
+        sentinel!.onlyTls = false
+      }
     },
+    findProblem: (world) => findClusterProblem(world, THREE),
   },
   'a restore': {
     begin(world) {

@@ -20,7 +20,6 @@ export interface StoreData {
   /** The source of the function library, and the key prefix that is compiled into it. */
   readonly library: string | undefined
   readonly prefix: string | undefined
-  readonly clearText: 'refused' | undefined
   readonly staged: RedisReport['staged']
   readonly restored: RedisReport['restored']
 }
@@ -35,7 +34,6 @@ export const EMPTY: StoreData = {
   alone: undefined,
   library: undefined,
   prefix: undefined,
-  clearText: undefined,
   staged: undefined,
   restored: undefined,
 }
@@ -53,10 +51,7 @@ export class ModelRedis {
   password: Password
   /** True until cts-auth enables the default user. */
   isClosed = true
-  onlyTls: boolean
-  replicatesOverTls: boolean
-  /** True if clients that connected in clear text may still be connected. */
-  hasClearTextClients: boolean
+  onlyTls = true
   /** The settings that have no effect in the model. */
   readonly settings: Record<string, string> = { bind: '*', 'repl-ping-replica-period': '1' }
   readonly run: number
@@ -93,9 +88,6 @@ export class ModelRedis {
     this.minReplicas = config.member ? 1 : 0
     this.accounts = new ModelAccounts(config.secrets)
     this.password = toPassword(config.secrets.replica)
-    this.onlyTls = config.onlyTls
-    this.replicatesOverTls = config.onlyTls
-    this.hasClearTextClients = !config.onlyTls
   }
 
   answers(now: number): boolean {
@@ -137,10 +129,7 @@ export class ModelRedis {
   }
 
   private canLogIn({ accounts, onlyTls }: ModelRedis): boolean {
-    // A link that is up keeps its TLS mode.
-    return (
-      accounts.replica.includes(this.password.hash) && (!!this.link || onlyTls === this.replicatesOverTls)
-    )
+    return accounts.replica.includes(this.password.hash) && onlyTls === this.onlyTls
   }
 
   private online(now: number): RedisReport['replicas'] {
@@ -229,9 +218,7 @@ export class ModelRedis {
       generation: data.generation,
       servers: data.alone ? [data.alone] : data.servers,
       closed: this.isClosed,
-      tls: true,
       onlyTls: this.onlyTls,
-      clearText: data.clearText,
       staged: data.staged,
       restored: data.restored,
     }

@@ -36,7 +36,7 @@ export class ModelSentinel {
   /** `auth-pass` and `sentinel-pass` */
   redisPassword: Password
   peerPassword: Password
-  readonly onlyTls: boolean
+  onlyTls = true
   /** True until cts-auth shortens the INFO period. */
   isSlow = true
   master: string
@@ -57,7 +57,6 @@ export class ModelSentinel {
     this.accounts = new ModelAccounts(options.secrets)
     this.redisPassword = toPassword(options.secrets.sentinel)
     this.peerPassword = this.redisPassword
-    this.onlyTls = options.onlyTls
     this.master = options.master
     this.epoch = options.epoch
     this.votedEpoch = Math.max(options.epoch, options.votedEpoch)

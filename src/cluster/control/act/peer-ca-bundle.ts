@@ -1,0 +1,64 @@
+import { X509Certificate } from 'node:crypto'
+import { attempt } from '../../../base/attempt.ts'
+import { readRedisAccount } from '../../../base/platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../base/platform/files.ts'
+import { collectReports } from '../decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import type { ActionDeps } from './deps.ts'
+
+type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'>
+
+/** Bounds the cache, because a rogue peer could present a new certificate every time. */
+const MAX_CACHED_FINGERPRINTS = 16
+
+/**
+ * Maintains the CA file with which Redis and Sentinel verify their peers over TLS. It holds the pinned
+ * certificates of members and proposed servers, and retains those of unreachable members.
+ */
+export class PeerCaBundle {
+  private readonly deps: CaBundleDeps
+  private written: string | undefined
+  private readonly fingerprints = new Map<string, string | undefined>()
+
+  constructor(deps: CaBundleDeps) {
+    this.deps = deps
+  }
+
+  /** Rewrites the file if necessary. @returns whether it changed */
+  update(view: ControlDecisionInput): boolean {
+    const { paths, state, log } = this.deps
+    const { peerCaBundle } = paths
+    const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
+    const localPem = view.mine.certificate
+    if (localPem === undefined) return false
+    const reported = [...collectReports(view).values()].flatMap(({ ip, certificate }) =>
+      ip !== view.self && certificate !== undefined && this.getFingerprint(certificate) === state.pin(ip)
+        ? [certificate]
+        : [],
+    )
+    const pins = (view.mine.desired?.order ?? []).map((ip) => state.pin(ip))
+    const retained = splitPems(previous).filter((pem) => pins.includes(this.getFingerprint(pem)))
+    const pems = new Set([localPem, ...reported, ...retained].map((pem) => `${pem.trim()}\n`))
+    const text = [...pems].sort().join('')
+    if (text !== previous) {
+      quarantineIfDirectory(peerCaBundle, log.warning)
+      replaceFile(peerCaBundle, text, 0o644, readRedisAccount(paths))
+    }
+    this.written = text
+    return text !== previous
+  }
+
+  /** Cached, because parsing the same certificates in every round took 2% of cts-auth's CPU time. */
+  private getFingerprint(pem: string): string | undefined {
+    if (this.fingerprints.size > MAX_CACHED_FINGERPRINTS) this.fingerprints.clear()
+    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, parseFingerprint(pem))
+    return this.fingerprints.get(pem)
+  }
+}
+
+function parseFingerprint(pem: string): string | undefined {
+  return attempt(() => new X509Certificate(pem).fingerprint256, undefined)
+}
+
+const splitPems = (text: string) =>
+  text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
