@@ -65,34 +65,6 @@ describe('a switchover', () => {
   })
 })
 
-test('a switch to TLS completes when cts-auth is killed after Redis has changed its ports', async () => {
-  const { master } = await cluster.waitForAgreement(three)
-  const replica = cluster.servers.find(({ address }) => address !== master)!
-  const run = (...words: string[]) => cluster.netq(getServer(master).name, ...words)
-  // The command fails while any server's report is late.
-  const setMode = (mode: string) =>
-    until(`clear text is set to ${mode}`, async () => (await run('set', 'clear-text', mode)).status === 0)
-  const waitForMode = async (mode: string) => {
-    await until(`clear text is ${mode} on all servers`, async () => {
-      const { servers } = JSON.parse((await run('show', 'clear-text', 'json')).out)
-      return servers.every(({ clearText }: { clearText: string }) => clearText === mode)
-    })
-    await cluster.waitForAgreement(three)
-  }
-  // Nothing is logged between the commands of the switch, so the test sends the first two.
-  const changePorts = async () => {
-    const set = (...settings: string[]) => callAsAdmin(replica, 'redis', 'CONFIG', 'SET', ...settings)
-    await set('tls-ca-cert-file', replica.paths.peerCaBundle, 'tls-replication', 'yes')
-    await set('port', '0', 'tls-port', String(REDIS_PORT))
-  }
-  await interruptChange(replica, /refuse-clear-text: /, replica, () => setMode('refused'), changePorts)
-  await waitForMode('refused')
-  expect(readFileSync(replica.paths.redisConfig, 'utf8')).toMatch(/^port 0$/m)
-  await setMode('allowed')
-  await waitForMode('allowed')
-  expect(await cluster.findViolations(three)).toBe('')
-})
-
 describe('an interrupted command', () => {
   test('completes its change when the CLI is killed midway', async () => {
     let { master, order } = await cluster.waitForAgreement(three)

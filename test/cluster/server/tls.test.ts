@@ -16,6 +16,7 @@ import { createAgentDialer } from '../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { connect as connectOverTls } from '../../support/connection.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -38,21 +39,15 @@ const expectedPins = () =>
 const readPins = (paths: InstallPaths) =>
   readFileSync(paths.agentServers, 'utf8').trim().split('\n').sort().join('\n')
 
-/** Returns the ports that clients of the default user are connected to, except the servers' pings. */
-async function portsUsed(name: string): Promise<string[]> {
-  const list = String(await callAsAdmin(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
-  const lines = list
-    .split('\n')
-    .filter((line) => / user=default /.test(line) && !/ name=master-probe /.test(line))
-  return [...new Set(lines.map((line) => / laddr=\S+:(\d+) /.exec(line)?.[1] ?? ''))].filter(Boolean)
+/** Sends PING in clear text, and returns what arrives until the server hangs up. */
+async function pingInClearText(host: string, port: number): Promise<string> {
+  const socket = connect({ host, port })
+  await once(socket, 'connect')
+  let received = ''
+  socket.on('error', () => {}).on('data', (data) => (received += data))
+  await new Promise((resolve) => socket.once('close', resolve).end('PING\r\n'))
+  return received
 }
-
-/** Waits, because a connecting replica is briefly unauthenticated on the clear-text port. */
-const expectTlsOnly = (name: string) =>
-  until(`all clients use TLS with ${name}`, async () => {
-    expect(await portsUsed(name)).toEqual([String(toTlsPort(REDIS_PORT))])
-    return true
-  })
 
 /** Starts an agent that is stopped at the end of the test. */
 function startAgent(host: string) {
@@ -88,18 +83,26 @@ function startAgent(host: string) {
 /** Starts an agent, and waits until it is connected and has pinned all servers. */
 async function startPinnedAgent(host: string) {
   const agent = startAgent(host)
-  await agent.status('it is connected over TLS', ({ state, secure }) => state === 'connected' && !!secure)
+  await agent.status('it is connected', ({ state }) => state === 'connected')
   await until('it has pinned all servers', () => readPins(agent.paths) === expectedPins())
   return agent
 }
 
-test('agents push over TLS, learn all pins from the first server, and keep using TLS after a failover', async () => {
+test('Redis and Sentinel of a new cluster do not answer in clear text', async () => {
+  for (const host of cluster.addresses)
+    for (const port of [REDIS_PORT, SENTINEL_PORT]) {
+      expect(await pingInClearText(host, port)).not.toContain('PONG')
+      const redis = await connectOverTls({ host, port })
+      expect(await redis.ping().finally(() => redis.disconnect())).toBe('PONG')
+    }
+})
+
+test('agents learn all pins from the first server, and follow a failover', async () => {
   await cluster.load()
   const { master } = await cluster.waitForAgreement(names)
   const first = cluster.servers.find(({ address }) => address === master)!
-  await expectTlsOnly(first.name)
   await until('the agent has pinned all servers', () => readPins(agentPaths('load1')) === expectedPins())
-  await expect.poll(() => readStatus(agentPaths('load1'))).toMatchObject({ state: 'connected', secure: true })
+  await expect.poll(() => readStatus(agentPaths('load1'))).toMatchObject({ state: 'connected' })
 
   await first.kill()
   const others = names.filter((name) => name !== first.name)
@@ -111,7 +114,6 @@ test('agents push over TLS, learn all pins from the first server, and keep using
   })
   const next = cluster.servers.find(({ address }) => address === successor)!
   expect(others).toContain(next.name)
-  await expectTlsOnly(next.name)
   await first.restart()
   await cluster.waitForAgreement(names)
   expect(await cluster.findViolations(names)).toBe('')
@@ -133,10 +135,10 @@ test('an agent sends nothing to a server with the wrong certificate, and reports
   ensureRedisCertificate(resolvePaths(directory), rogue)
   const { storeKey, storeCertificate } = resolvePaths(directory)
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }
-  const servers = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [
-    { port, server: createServer(onConnection) },
-    { port: toTlsPort(port), server: createTlsServer(pair, onConnection).on('tlsClientError', () => {}) },
-  ])
+  const servers = [REDIS_PORT, SENTINEL_PORT].map((port) => ({
+    port,
+    server: createTlsServer(pair, onConnection).on('tlsClientError', () => {}),
+  }))
   try {
     await lost.kill()
     await Promise.all(servers.map(({ server, port }) => once(server.listen(port, lost.address), 'listening')))
@@ -148,8 +150,8 @@ test('an agent sends nothing to a server with the wrong certificate, and reports
       'it has probed the impostor and is connected to the master',
       ({ state, tried }) => state === 'connected' && mismatch.test(tried[lost.address]?.why ?? ''),
     )
-    // The other servers' Sentinels connect in clear text, so look only for the agent's commands.
-    expect(received).not.toMatch(/^(FCALL|ROLE\r|GET-MASTER)/im)
+    // The other servers send it nothing either.
+    expect(received).toBe('')
   } finally {
     for (const { server } of servers) server.close()
     for (const socket of callers) socket.destroy()
@@ -174,49 +176,4 @@ test.each([
   )
   writeFileSync(agent.paths.agentServers, before)
   await startPinnedAgent('returning')
-})
-
-test('a new agent falls back to clear text while TLS is unavailable, and an agent with pins waits', async () => {
-  await (await startPinnedAgent('knowing')).stop()
-  const listen = (port: number) =>
-    Promise.all(
-      cluster.servers.map((server) =>
-        callAsAdmin(server, 'redis', 'CONFIG', 'SET', 'tls-port', String(port)),
-      ),
-    )
-  await listen(0)
-  // The first agent has a server list but no pins, as after an upgrade from an older package.
-  const fresh = startAgent('unknowing')
-  const old = startAgent('knowing')
-  try {
-    const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
-    expect(secure).toBe(false)
-    const refused = `:${toTlsPort(REDIS_PORT)} refused the connection`
-    await old.status(
-      'it searches',
-      ({ state, sentence }) => state === 'searching' && sentence.includes(refused),
-    )
-  } finally {
-    await listen(toTlsPort(REDIS_PORT))
-  }
-  for (const agent of [fresh, old]) await agent.status('it uses TLS', ({ secure }) => secure === true)
-})
-
-test('falls back to clear text after repeated handshake timeouts, but not after one', async () => {
-  const [host] = freshAddresses()
-  const silent = createServer((socket) => socket.on('error', () => {}).resume())
-  const { address } = cluster.getServer('ts01')
-  // The clear-text port forwards to a real Redis.
-  const clear = createServer((socket) => pipeline(socket, connect(REDIS_PORT, address), socket, () => {}))
-  onTestFinished(() => void [silent, clear].map((server) => server.close()))
-  await once(silent.listen(toTlsPort(REDIS_PORT), host), 'listening')
-  await once(clear.listen(REDIS_PORT, host), 'listening')
-  const dial = createAgentDialer({ isPinned: () => false, verifyOrPin: () => {} }, REDIS_PORT, undefined)
-  const isClear = async () => {
-    const { redis, secure } = await dial({ host, port: REDIS_PORT })
-    redis.disconnect()
-    return !secure
-  }
-  await expect(isClear()).rejects.toThrow(`:${toTlsPort(REDIS_PORT)} did not respond in time`)
-  await until('it falls back to clear text', isClear)
 })

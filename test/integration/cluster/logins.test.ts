@@ -1,4 +1,6 @@
 import { hash } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { deriveAgentLogin } from '../../../src/access/definitions/agent-login.ts'
@@ -6,9 +8,8 @@ import { AclSynchronizer } from '../../../src/access/logins/acl-synchronizer.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import { probeLocalServices } from '../../../src/cluster/control/observe/local-probe.ts'
-import { listHostsWithoutLogin } from '../../../src/settings/store-access/section.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { IngestSession, LoginRequiredError } from '../../../src/store/ingest/session.ts'
+import { IngestSession, LoginPendingError } from '../../../src/store/ingest/session.ts'
 import { writeLoginEdit } from '../../../src/store/settings/logins.ts'
 import { startStore } from '../../support/redis.ts'
 
@@ -25,16 +26,26 @@ async function synchronize(): Promise<void> {
 }
 
 async function sayHello(host: string, secret = toSecret(host)) {
-  const redis = await store.as()
-  const session = new IngestSession('', redis, host, 'a', true)
+  const redis = await store.anonymous()
+  const session = new IngestSession('', redis, host, 'a')
   await session.hello(Date.now(), { secret })
   return { redis, session }
 }
 
-function askForLogin(host: string, id: string, secret: string, formerName?: string, nextSecret?: string) {
-  const session = new IngestSession('', admin, host, id, true)
-  const hello = session.listHelloArguments(Date.now(), { secret, nextSecret }, formerName ? [formerName] : [])
-  return writeLoginEdit(call, { do: 'grant', hello })
+/** Says an anonymous hello, has the master decide, and returns what the agent then learns. */
+async function askForLogin(host: string, id: string, secret: string, formerName?: string, nextSecret?: string) {
+  const { verifiers } = deriveAgentLogin(nextSecret ?? secret)
+  const proof = [secret, '', '', formerName ?? '', verifiers, ...(nextSecret ? [nextSecret] : [])]
+  const redis = await store.anonymous()
+  const hello = () => redis.call('FCALL', 'netq_hello', 0, host, id, 'b', Date.now(), ...proof).catch(String)
+  // Two hellos, because the first may only collect the result of an earlier request.
+  await call('netq_grant_logins')
+  await hello()
+  await hello()
+  await call('netq_grant_logins')
+  const refusal = String(await hello()).replace('ReplyError: ', '')
+  redis.disconnect()
+  return refusal.startsWith('NOLOGIN') ? {} : { refusal }
 }
 
 const approve = (host: string, secret: string) => call('netq_accept', host, hash('sha1', secret))
@@ -51,54 +62,40 @@ async function restore(...fields: (readonly [key: string, field: string, value: 
   for (const step of ['ready', 'swap']) await call('netq_restore', step, 'r2', 'backup')
 }
 
-async function isReportedOpen(): Promise<boolean | undefined> {
-  const fakeSupervisor = { running: async (name: string) => name === 'redis' }
-  const local = { paths: store.paths, redis: async () => admin }
-  return (await probeLocalServices(fakeSupervisor as never, local as never, store.secrets.prefix)).redis!
-    .isStillOpen
-}
-
 const REVOKED = { refusal: expect.stringContaining('access was revoked') }
 
 beforeAll(async () => {
-  store = await startStore()
+  store = await startStore({ grantsLogins: false })
   admin = store.admin
   keys = buildStoreKeys(store.secrets.prefix)
   synchronizer = new AclSynchronizer({ openAdmin: async () => admin, secrets: () => store.secrets })
   await call('netq_cluster', '', '0', '')
-  for (const host of ['leaf1', 'leaf10', 'log']) await sayHello(host)
-  await new IngestSession('', await store.as(), 'secretless', 'c').hello(Date.now())
+  for (const host of ['leaf1', 'leaf10', 'log']) await askForLogin(host, 'a', toSecret(host))
+  // A host whose agent had no secret under 0.5.0.
+  await admin.sadd(keys.hosts, 'secretless')
+  await admin.hset(keys.agent('secretless'), 'id', 'c')
   for (let i = 0; i < 250; i++) {
     const secret = toSecret(`many${i}`)
     await admin.hset(keys.owners, `many${i}`, hash('sha1', secret))
     await admin.hset(keys.logins, `many${i}`, `${hash('sha1', secret)} ${deriveAgentLogin(secret).verifiers}`)
   }
-  // What someone with the prefix could have left behind while access was open.
+  // What someone with the prefix could have left behind under 0.5.0.
   await admin.hset(keys.owners, '* ~*', 'a'.repeat(40))
   await admin.hset(keys.logins, '* ~*', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
   await admin.hset(keys.logins, 'secretless', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
   await call('netq_enrollment', 'approve')
-  await call('netq_store_access', 'enrolled')
 })
 afterAll(() => store.stop())
 
-test('an agent without TLS cannot log in, so it is listed as a host without a login', async () => {
-  await approve('cleartext', toSecret('cleartext'))
-  const session = new IngestSession('', await store.as(), 'cleartext', 'a', false)
-  await session.hello(Date.now(), { secret: toSecret('cleartext') })
-  expect(await listHostsWithoutLogin({ redis: admin, keys })).toEqual(['cleartext', 'secretless'])
-})
-
-test('the anonymous user keeps its rights until every agent has a user, also in a full store', async () => {
+test('every agent gets a user, and the anonymous one loses what 0.5.0 gave it, also in a full store', async () => {
+  await admin.call('ACL', 'SETUSER', 'default', '+scard', `~${keys.hosts}`)
+  const idle = await store.anonymous()
   const [, maxmemory] = (await admin.config('GET', 'maxmemory')) as string[]
   await admin.config('SET', 'maxmemory', 1)
   onTestFinished(async () => void (await admin.config('SET', 'maxmemory', maxmemory!)))
-  await synchronizer.poll()
-  expect(await (await store.as()).scard(keys.hosts)).toBe(5)
-  expect(await isReportedOpen()).toBe(true)
   await synchronize()
-  expect(await isReportedOpen()).toBeUndefined()
-  await expect((await store.as()).scard(keys.hosts)).rejects.toThrow(/^NOPERM/)
+  await expect(idle.ping()).rejects.toThrow()
+  await expect((await store.anonymous()).scard(keys.hosts)).rejects.toThrow(/^NOPERM/)
   const users = ((await admin.call('ACL', 'USERS')) as string[]).filter((name) => name.startsWith('agent:'))
   expect(users.filter((name) => !name.startsWith('agent:many')).sort()).toEqual([
     'agent:leaf1',
@@ -148,17 +145,50 @@ test.each(['leaf1', 'log'])(
       ['DEL', keys.log],
       ['XRANGE', keys.log, '-', '+'],
       ['HGET', keys.control('enrollment-tokens'), 'a'],
-      ['FCALL', 'netq_login', '0'],
+      ['FCALL', 'netq_grant_logins', '0'],
     ] as const
     for (const [name, ...args] of attempts)
       await expect(redis.call(name, ...args), name).rejects.toThrow(/^NOPERM/)
     const other = new IngestSession('', redis, 'leaf10', 'a')
-    await expect(other.hello(Date.now(), { secret: toSecret('leaf10') })).rejects.toThrow(LoginRequiredError)
+    await expect(other.hello(Date.now(), { secret: toSecret('leaf10') })).rejects.toThrow(LoginPendingError)
   },
 )
 
+test('a request for a login writes nothing, so its secret reaches neither the disk nor a replica', async () => {
+  const readChanges = async () => /rdb_changes_since_last_save:(\d+)/.exec(await admin.info('persistence'))![1]
+  const before = await readChanges()
+  await expect(sayHello('stranger')).rejects.toThrow(LoginPendingError)
+  expect(await readChanges()).toBe(before)
+  await call('netq_grant_logins')
+  await expect(sayHello('stranger')).rejects.toThrow('needs approval')
+  const files = readdirSync(store.paths.redisData, { recursive: true, withFileTypes: true })
+  for (const file of files.filter((entry) => entry.isFile()))
+    expect(readFileSync(join(file.parentPath, file.name), 'latin1')).not.toContain(toSecret('stranger'))
+})
+
+test('keeps a bounded number of requests, each of a bounded size', async () => {
+  const redis = await store.anonymous()
+  const toHello = (host: string, token = '') => ['netq_hello', 0, host, 'a', 'b', 1, toSecret(host), '', token]
+  await call('netq_grant_logins')
+  await redis.pipeline(Array.from({ length: 600 }, (_, i) => ['fcall', ...toHello(`flood${i}`)])).exec()
+  expect(await call('netq_grant_logins')).toBe(500)
+  await expect(redis.call('FCALL', ...toHello('large', 'x'.repeat(5000)))).rejects.toThrow('too large')
+  expect(await call('netq_grant_logins')).toBe(0)
+})
+
+test('a request that still waits does not end the session that its agent has opened since', async () => {
+  const late = new IngestSession('', await store.anonymous(), 'leaf1', 'a')
+  await admin.call('ACL', 'SETUSER', 'agent:leaf1', 'off')
+  await expect(late.hello(Date.now(), { secret: toSecret('leaf1') })).rejects.toThrow(LoginPendingError)
+  await admin.call('ACL', 'SETUSER', 'agent:leaf1', 'on')
+  await sayHello('leaf1')
+  const session = await admin.hget(keys.agent('leaf1'), 'session')
+  await call('netq_grant_logins')
+  expect(await admin.hget(keys.agent('leaf1'), 'session')).toBe(session)
+})
+
 test('no refusal reveals the prefix', async () => {
-  for (const redis of [await store.as(), (await sayHello('leaf1')).redis]) {
+  for (const redis of [await store.anonymous(), (await sayHello('leaf1')).redis]) {
     const beat = redis.call('FCALL', 'netq_beat', 0, 'leaf10', 'b', Date.now(), '{}')
     await expect(beat).rejects.toSatisfy((error: Error) => !error.message.includes(store.secrets.prefix))
   }
@@ -216,24 +246,24 @@ test('a host is renamed although its agent rotates its secret at the same time',
 
 test('the agent of a former member is admitted again only if that same server rejoins', async () => {
   const secret = toSecret('ts02')
-  const join = (fingerprint: string) =>
+  const rejoin = (fingerprint: string) =>
     writeLoginEdit(call, {
       ...{ do: 'record-server', server: '10.0.0.2', token: '-' },
       ...{ fingerprint, secret: hash('sha1', secret) },
     })
   const leave = (fingerprint: string) => writeLoginEdit(call, { do: 'revoke-server', fingerprint })
   await enroll('ts02')
-  await join('first')
+  await rejoin('first')
   expect(await leave('first')).toEqual({ revoked: ['ts02'] })
-  await join('other')
+  await rejoin('other')
   expect(await askForLogin('ts02', 'a', secret)).toEqual(REVOKED)
-  await join('first')
+  await rejoin('first')
   expect(await askForLogin('ts02', 'a', secret)).toEqual({})
 
   // An operator's decision stands.
   await leave('first')
   await writeLoginEdit(call, { do: 'revoke', host: 'ts02' })
-  await join('first')
+  await rejoin('first')
   expect(await askForLogin('ts02', 'a', secret)).toEqual(REVOKED)
 })
 

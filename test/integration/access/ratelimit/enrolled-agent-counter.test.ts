@@ -27,7 +27,7 @@ test('counts each enrolled agent once, and no client that only claims to be one'
   for (const host of ['leaf1', 'leaf2', 'leaf3']) {
     const id = randomUUID()
     const redis = await connect(nat, formatConnectionName(host, id))
-    await new IngestSession(store.address!, redis, host, id).hello(Date.now())
+    await new IngestSession(store.address!, redis, host, id).hello(Date.now(), { secret: 's'.repeat(43) })
     await connect(nat, formatConnectionName(host, id))
     await connect(rogue, formatConnectionName(host, randomUUID()))
     await connect(rogue, formatConnectionName(`unknown-${host}`, id))

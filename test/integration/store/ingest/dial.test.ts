@@ -9,10 +9,10 @@ import { createAgentDialer } from '../../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
-test('an agent retries the TLS port when its handshake is cut off, as by a promotion', async () => {
+test('an agent retries when its handshake is cut off, as by a promotion', async () => {
   const store = await startStore()
   const host = freshAddresses()[0]!
-  const port = toTlsPort(REDIS_PORT)
+  const port = REDIS_PORT
   let connections = 0
   const proxy = createServer((socket) => {
     if (connections++ === 0) socket.destroy()
@@ -22,44 +22,41 @@ test('an agent retries the TLS port when its handshake is cut off, as by a promo
   await once(proxy.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
   const dial = createAgentDialer(
-    { isPinned: () => true, verifyOrPin: () => {} },
+    { verifyOrPin: () => {} },
     REDIS_PORT,
     undefined,
     LAB_TIMEOUTS,
   )
-  const { redis, secure } = await dial({ host, port: REDIS_PORT })
+  const { redis } = await dial({ host, port: REDIS_PORT })
   redis.disconnect()
-  expect({ secure, connections }).toEqual({ secure: true, connections: 2 })
+  expect(connections).toBe(2)
 })
 
-test('an agent does not try TLS on the clear-text port of a Redis that rejects clients while loading', async () => {
-  const store = await startStore()
+test('an agent connects only once to a Redis that rejects clients while loading', async () => {
+  const store = await startStore({ grantsLogins: false })
   onTestFinished(() => store.stop())
   await store.admin.call('ACL', 'SETUSER', 'default', 'off')
   const countConnections = async () =>
     new RedisInfo(await store.admin.info('stats')).number('total_connections_received')
   const before = await countConnections()
-  const dial = createAgentDialer({ isPinned: () => true, verifyOrPin: () => {} }, REDIS_PORT)
+  const dial = createAgentDialer({ verifyOrPin: () => {} }, REDIS_PORT)
   await expect(dial({ host: store.address!, port: REDIS_PORT })).rejects.toThrow(/rejected the credentials/)
   expect((await countConnections()) - before).toBe(1)
 })
 
-test('an agent reaches a Redis that starts just after it has refused the TLS port', async () => {
-  const store = await startStore()
+test('an agent sends only TLS handshakes to a server that answers in clear text', async () => {
   const host = freshAddresses()[0]!
-  const port = toTlsPort(REDIS_PORT)
-  const proxy = createServer((socket) =>
-    pipeline(socket, connect({ host: store.address!, port }), socket, () => {}),
+  const firstBytes: number[] = []
+  const server = createServer((socket) =>
+    socket.once('data', (data) => {
+      firstBytes.push(data[0]!)
+      socket.end('+OK\r\n')
+    }),
   )
-  // Like Redis, the fake clear-text port never answers a TLS handshake.
-  const fakePlainPort = createServer((socket) => {
-    proxy.listen({ host, port })
-    onTestFinished(() => void socket.destroy())
-  })
-  onTestFinished(() => store.stop().finally(() => [proxy, fakePlainPort].map((server) => server.close())))
-  await once(fakePlainPort.listen({ host, port: REDIS_PORT }), 'listening')
-  const dial = createAgentDialer({ isPinned: () => true, verifyOrPin: () => {} }, REDIS_PORT)
-  const { redis, secure } = await dial({ host, port: REDIS_PORT })
-  redis.disconnect()
-  expect(secure).toBe(true)
+  onTestFinished(() => void server.close())
+  await once(server.listen({ host, port: REDIS_PORT }), 'listening')
+  const dial = createAgentDialer({ verifyOrPin: () => {} }, REDIS_PORT, undefined, LAB_TIMEOUTS)
+  await expect(dial({ host, port: REDIS_PORT })).rejects.toThrow(`${host}:${REDIS_PORT}`)
+  const TLS_HANDSHAKE = 22
+  expect(new Set(firstBytes)).toEqual(new Set([TLS_HANDSHAKE]))
 })

@@ -30,7 +30,7 @@ test.each([
   ['four servers', encodeReply(['OK', '7', '10.0.0.5 10.0.0.6 10.0.0.7 10.0.0.8', 'c1'])],
   ['a terminal escape sequence as the cluster ID', encodeReply(['OK', '7', '10.0.0.5', '\x1b[2J'])],
 ])('rejects a hello reply with %s', async (_, reply) => {
-  const hello = (await openFakeSession(reply)).hello(Date.now())
+  const hello = (await openFakeSession(reply)).hello(Date.now(), { secret: 's'.repeat(43) })
   await expect(hello).rejects.toThrow(/^unexpected reply: not a netq telemetry server \(/)
 })
 
@@ -38,7 +38,7 @@ test.each([
   ['0.1.0', encodeReply(['OK', '7', '', ''])],
   ['0.4.0', toHelloReply(18)],
 ])('does not report to a fake of a master of %s, and says why', async (_, reply) => {
-  const hello = (await openFakeSession(reply)).hello(Date.now())
+  const hello = (await openFakeSession(reply)).hello(Date.now(), { secret: 's'.repeat(43) })
   await expect(hello).rejects.toThrow(/servers are too old for this agent\. Upgrade them to netq 0\.5\.0/)
 })
 
@@ -49,7 +49,7 @@ test('accepts a rejection only for a batch that was sent', async () => {
       good,
       encodeReply(['REFUSED', '7', '', '', 'push', number, 'it is odd']),
     )
-    expect(await session.hello(Date.now())).toMatchObject({ lastAppliedSeq: 7, servers: [], clusterId: '' })
+    expect(await session.hello(Date.now(), { secret: 's'.repeat(43) })).toMatchObject({ lastAppliedSeq: 7, servers: [], clusterId: '' })
     return session.push(batches, 0).catch((error: unknown) => error)
   }
   expect(await pushRejecting('8')).toBeInstanceOf(BatchRejectedError)
@@ -60,8 +60,8 @@ test('accepts a rejection only for a batch that was sent', async () => {
 
 test('caps the retry delay at one minute', async () => {
   const session = await openFakeSession(good, '-LIMITED rows 1 99999999999999\r\n')
-  await session.hello(Date.now())
-  const rejection = await session.hello(Date.now()).catch((error: unknown) => error)
+  await session.hello(Date.now(), { secret: 's'.repeat(43) })
+  const rejection = await session.hello(Date.now(), { secret: 's'.repeat(43) }).catch((error: unknown) => error)
   expect(rejection).toBeInstanceOf(RetryLaterError)
   expect(rejection).toMatchObject({ waitMs: 60_000 })
 })

@@ -14,7 +14,7 @@ import { readNodeCredentials } from '../../../src/query/relay/node-credentials.t
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { IngestSession } from '../../../src/store/ingest/session.ts'
+import { HostnameConflictError, IngestSession } from '../../../src/store/ingest/session.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
@@ -76,51 +76,39 @@ async function query(headers: Record<string, string>, server = members[1]!): Pro
   return (await fetchRest(server.address, '/v1/show', { method: 'POST', body, headers })).status
 }
 
+/** Says hello until the master has decided. */
 async function askForLogin(host: string, id: string, secret: string, withToken = ''): Promise<string> {
-  const hello = [host, id, randomUUID(), String(Date.now()), secret, '', withToken, '']
-  const body = JSON.stringify({ hello: [...hello, deriveAgentLogin(secret).verifiers] })
-  let refusal = ''
-  await until('a server decides', async () => {
-    const response = await fetchRest(members[1]!.address, agentLoginRoute.path, { method: 'POST', body })
-    if (response.status !== 200) throw new Error(response.body)
-    refusal = JSON.parse(response.body).refusal ?? 'granted'
+  let result = ''
+  await until('the master decides', async () => {
+    const redis = await dial(await cluster.master())
+    try {
+      await new IngestSession('', redis, host, id).hello(Date.now(), { secret, token: withToken })
+      result = 'granted'
+    } catch (error) {
+      if (!(error instanceof HostnameConflictError)) throw error
+      result = error.message
+    } finally {
+      redis.disconnect()
+    }
     return true
   })
-  return refusal
+  return result
 }
 
-test('harden leaves the store open for an older agent, and closes it without losing a change', async () => {
+test('on a new cluster, agents write with their logins, and the key prefix alone gives no access', async () => {
   await cluster.load()
-  const older = await connect({ host: (await cluster.master()).address, port: REDIS_PORT })
-  await older.call('FCALL', 'netq_hello', 0, 'old01', 'a', 'b', Date.now(), 's'.repeat(43))
-  older.disconnect()
-  await expect.poll(async () => (await netq('show store-access')).out).toContain('without a login: old01\n')
-  await expect
-    .poll(async () => (await netq('set store-access enrolled')).err)
-    .toContain('would stop reporting: old01.')
-  const partly = await succeed('config ts harden yes')
-  expect(partly).toContain('because the agent of old01 cannot log in')
-  expect(partly).toContain('Store access is STILL OPEN')
-  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-  expect((await netq('config ts show security')).out).toContain('WEAK: Store access is open.')
-
-  await succeed('revoke agent old01')
-  await expect.poll(async () => (await netq('show store-access')).out).not.toContain('old01')
-  expect(await succeed('config ts harden yes')).toMatch(/ {2}set store-access enrolled\nHardened\.[^\n]*\n$/)
-  for (const server of members)
-    await until(`${server.name} refuses anonymous reads`, async () => {
-      const redis = await dial(server)
-      const reply = await redis.smembers(getKeys().hosts).catch(String)
-      redis.disconnect()
-      return String(reply).includes('NOPERM')
-    })
-  await cluster.load()
-  await expect.poll(async () => (await netq('config ts show security')).out).not.toContain('Store access')
-  await expect.poll(async () => (await netq('show store-access')).out).not.toContain('NOT CONFIRMED')
+  for (const server of members) {
+    const redis = await dial(server)
+    await expect(redis.smembers(getKeys().hosts)).rejects.toThrow(/^NOPERM/)
+    await expect(redis.xadd(getKeys().log, '*', 'h', 'load1')).rejects.toThrow(/^NOPERM/)
+    redis.disconnect()
+  }
+  expect(await callAsAdmin(await cluster.master(), 'redis', 'CLIENT', 'LIST')).toContain(' user=agent:load1 ')
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })
 
 test('a new node gets its login by token or approval, and queries with its read key', async () => {
+  await succeed('set enrollment token')
   token = /^enrol_\S+$/m.exec(await succeed('add enrollment-token rack7'))![0]
   replaceFile(resolvePaths(getRoot('leaf01')).agentToken, token)
   const withToken = startNode('leaf01')
@@ -189,10 +177,6 @@ test('agents log in again after a failover and a restore', async () => {
   const master = await cluster.master()
   await master.kill()
   await cluster.load()
-  const survivor = members.find((server) => server !== master)!
-  await expect
-    .poll(async () => (await netq('show store-access', survivor.name)).out)
-    .toContain(`NOT CONFIRMED on ${master.address}.`)
   await master.start()
   await master.ensureNetqd()
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
@@ -283,10 +267,6 @@ test('a replaced server can neither read nor write, with its whole disk and an o
       await expect(redis.call(name, ...args), name).rejects.toThrow(/^NOPERM/)
     redis.disconnect()
   }
-  const redis = await dial(await cluster.master())
-  const session = new IngestSession('', redis, 'ts03', 'a', true)
-  await expect(session.hello(Date.now(), { secret: ownSecret, token })).rejects.toThrow('agents must log in')
-  redis.disconnect()
   expect(await askForLogin('ts03', 'a', ownSecret, token)).toContain('access was revoked')
   expect(await askForLogin('other', 'a', ownSecret, token)).toContain('needs a valid enrollment token')
   expect(await askForLogin('load1', victimId, victimDigest, token)).toContain('belongs to another agent')
@@ -320,13 +300,4 @@ test("a server's agent is locked out while HA is off, and returns with its serve
   await expect
     .poll(async () => (await cluster.netq('ts02', 'show', 'audit')).out)
     .toContain('agent readmission')
-})
-
-test('opening the store again removes the users and lets anonymous agents back in', async () => {
-  await succeed('set store-access open')
-  await expect
-    .poll(() => findAgentLogins('cumulus', readSecret(resolvePaths(getRoot('cumulus')))))
-    .toEqual([])
-  await startNode('cumulus').is('connected')
-  await cluster.load()
 })
