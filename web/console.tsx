@@ -1,5 +1,5 @@
 import { type FunctionComponent, render } from 'preact'
-import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useLayoutEffect, useState } from 'preact/hooks'
 import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/console/definitions/console-api.ts'
 import { consoleSessionRoute } from '../src/console/definitions/routes.ts'
 import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
@@ -9,11 +9,22 @@ import { type FetchError, fetchConsoleJson, SessionContext, setLogoutHandler } f
 import { useQueryCatalog } from './lib/query-catalog.ts'
 import { useLocation } from './lib/router.ts'
 import { findPage, type PageEntry, type Section } from './lib/sections.ts'
+import {
+  announceLogin,
+  clearStorage,
+  discardCachedPages,
+  isLogoutPending,
+  restartConsole,
+  SESSION_CHECK_INTERVAL_MS,
+  takeRestartNotice,
+  useSessionCheck,
+} from './lib/session-end.ts'
 import { finishSso } from './lib/sso.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
 import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
 import { LoginPage } from './pages/login.tsx'
+import { LogoutPage } from './pages/logout.tsx'
 import { OverviewPage } from './pages/overview/overview.tsx'
 
 /** Renders a page once the query catalog has loaded, or shows why it could not be loaded. */
@@ -114,15 +125,25 @@ function Console() {
   // Undefined while loading; null if logged out.
   const [session, setSession] = useState<ConsoleSession | null>()
   const [errorMessage, setErrorMessage] = useState<string>()
-  const [endReason, setEndReason] = useState<string>()
-  useEffect(() => {
+  const [endReason, setEndReason] = useState(takeRestartNotice)
+  const [isLoggingOut, setLoggingOut] = useState(isLogoutPending)
+  const onLogin = (opened: ConsoleSession) => {
+    announceLogin()
+    setSession(opened)
+  }
+  useLayoutEffect(() => {
     setLogoutHandler((reason) => {
-      // The server knows no reason after a logout in another tab, or a rotation of the cluster key.
-      setEndReason((shown) => reason ?? (session ? 'Your session has ended. Log in again.' : shown))
+      if (isLoggingOut) return
+      // The server knows no reason after a rotation of the cluster key.
+      if (session) return restartConsole(location.href, reason ?? 'Your session has ended. Log in again.')
+      clearStorage()
+      setEndReason((shown) => reason ?? shown)
       setSession(null)
     })
-  }, [session])
+  }, [session, isLoggingOut])
   useEffect(() => {
+    if (isLoggingOut) return
+    if (endReason !== undefined) document.title = 'Logged out - netq'
     const load = () =>
       fetchConsoleJson<ConsoleSession>(consoleSessionRoute.path).then(setSession, (error: FetchError) => {
         if (error.status === 401) return
@@ -131,35 +152,26 @@ function Console() {
       })
     if (location.pathname !== SSO_CALLBACK_PATH) return void load()
     // After a failure, an earlier session may still be valid, as when the user goes back in the history.
-    finishSso().then(setSession, (error: FetchError) => {
+    finishSso().then(onLogin, (error: FetchError) => {
       // The end of an old session must not hide why this login failed.
       load().then(() => setEndReason(error.message))
     })
   }, [])
-  useEffect(() => {
-    // Going back restores the login page as it was before the login.
-    const reload = ({ persisted }: PageTransitionEvent) => persisted && session === null && location.reload()
-    addEventListener('pageshow', reload)
-    return () => removeEventListener('pageshow', reload)
-  }, [session])
-  if (session === null) return <LoginPage notice={endReason} onLogin={setSession} />
-  if (session) return <Shell session={session} />
+  if (isLoggingOut) return <LogoutPage />
+  if (session === null) return <LoginPage notice={endReason} onLogin={onLogin} />
+  if (session) return <Shell session={session} onLogout={() => setLoggingOut(true)} />
   return <main>{errorMessage !== undefined && <OfflineBanner reason={errorMessage} />}</main>
 }
 
-/** A page that does not poll would otherwise stay on the screen after its session has ended. */
-const SESSION_CHECK_INTERVAL_MS = 5000
+interface ShellProps {
+  readonly session: ConsoleSession
+  readonly onLogout: () => void
+}
 
-function Shell({ session }: { readonly session: ConsoleSession }) {
+function Shell({ session, onLogout }: ShellProps) {
   const { path } = useLocation()
   const activePage = findPage(SECTIONS, path)
-  useEffect(() => {
-    // A 401 calls the logout handler. The pages report other failures themselves.
-    const check = () =>
-      fetchConsoleJson(consoleSessionRoute.path, {}, SESSION_CHECK_INTERVAL_MS).catch(() => {})
-    const timer = setInterval(check, SESSION_CHECK_INTERVAL_MS)
-    return () => clearInterval(timer)
-  }, [])
+  useSessionCheck(session, onLogout)
   return (
     <SessionContext.Provider value={session}>
       <LiveAlertsProvider>
@@ -190,4 +202,5 @@ function PageBoundary({ page }: { readonly page: ConsolePage }) {
   return <WarningBanner messages={[message]} level="bad" />
 }
 
+discardCachedPages()
 render(<Console />, document.body)

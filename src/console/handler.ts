@@ -34,6 +34,7 @@ import {
   SESSION_END_MESSAGES,
   type SsoSession,
 } from './definitions/console-api.ts'
+import { LOGOUT_COOKIE } from './definitions/logout.ts'
 import {
   CONSOLE_API_PREFIX,
   consoleActionRoute,
@@ -231,7 +232,8 @@ class ConsoleHandler {
 
   /** Sends an error and returns undefined without a valid session. Otherwise ties the response to it. */
   private async requireSession(request: IncomingMessage, response: ServerResponse) {
-    const session = getCookie(request, SESSION_COOKIE) ?? ''
+    const isLoggedOut = await this.finishPendingLogout(request, response)
+    const session = isLoggedOut ? '' : (getCookie(request, SESSION_COOKIE) ?? '')
     const address = getClientAddress(request)
     const lookUp = () => this.deps.sessions.fetchAccount(session, address)
     const account: SessionLookupResponse = session === '' ? {} : await lookUp()
@@ -259,6 +261,7 @@ class ConsoleHandler {
     const { sessions, log } = this.deps
     const address = getClientAddress(request)
     if (!this.loginRate.tryTake(address, performance.now())) return sendRateLimited(response, LOGIN_RATE)
+    await this.finishPendingLogout(request, response)
     const result = await sessions.logIn(parseLogin(await readBodyText(request, MAX_LOGIN_BYTES)), address)
     const dialog: LoginDialog | undefined = result.messages && { messages: result.messages }
     if (!result.ok) {
@@ -271,7 +274,7 @@ class ConsoleHandler {
       return sendError(response, 403, 'wrong', ensurePeriod(result.why), dialog)
     }
     log.info(`${result.user} logged in from ${address}`)
-    response.setHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
+    response.appendHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
     sendJson(response, { ...toSessionInfo(result, request, this.deps), ...dialog })
   }
 
@@ -295,12 +298,13 @@ class ConsoleHandler {
     const address = getClientAddress(request)
     if (!this.ssoFinishRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
     const { query } = await readJsonBody(request, MAX_SSO_BYTES)
+    await this.finishPendingLogout(request, response)
     const pending = getCookie(request, SSO_COOKIE)
     const result = await this.deps.sessions.finishSso({ pending, query }, address)
     // The cookie stays after a failure: it may belong to a later login in another tab.
     if (!result.ok) return this.refuseSso(response, address, result.why)
     this.deps.log.info(`${result.user} logged in from ${address}`)
-    response.setHeader('set-cookie', [
+    response.appendHeader('set-cookie', [
       `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`,
       `${SSO_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`,
     ])
@@ -314,11 +318,23 @@ class ConsoleHandler {
   }
 
   private async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const session = getCookie(request, SESSION_COOKIE)
-    // Clear the cookie even if ending the session fails.
-    response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
-    if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
+    await this.endSession(request, response)
     sendJson(response, {})
+  }
+
+  /** Ends the session if its user has logged out in the browser. Returns true in that case. */
+  private async finishPendingLogout(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    if (getCookie(request, LOGOUT_COOKIE) === undefined) return false
+    await this.endSession(request, response)
+    return true
+  }
+
+  /** After a failure the cookies stay, so that the browser can repeat the logout if this process restarts. */
+  private async endSession(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const session = getCookie(request, SESSION_COOKIE)
+    if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
+    for (const name of [SESSION_COOKIE, LOGOUT_COOKIE])
+      response.appendHeader('set-cookie', `${name}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
   }
 }
 

@@ -124,7 +124,7 @@ export class ConsoleSessionCache {
   /**
    * Ends a session: immediately on this server, and within a few seconds on the others. The session is not
    * looked up first, because one that is refused now, such as an `unwatched` one, can become valid again.
-   * Rejects if cts-auth is unavailable, and then keeps trying, because the browser has dropped the token.
+   * Rejects if cts-auth is unavailable, and then keeps trying, because the browser may not come back.
    */
   async logOut(session: string, address: string): Promise<void> {
     const isKnown = this.cache.delete(session)

@@ -9,8 +9,9 @@ import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { diagnosePage, hasBrowser } from './browser.ts'
 import { TestCluster } from './cluster.ts'
+import { setReaders } from './readers.ts'
 
-/** A cluster with consoles, and a browser. Every account's password is PASSWORD. */
+/** A cluster with consoles, and a browser. Every account's password is PASSWORD, and `nobody` is a reader. */
 export class TestConsoles {
   private testCluster: TestCluster | undefined
   private browser: Browser | undefined
@@ -30,6 +31,7 @@ export class TestConsoles {
     if (!hasBrowser) return
     for (const server of this.cluster.servers) {
       installFakePam(PASSWORD, server.paths)
+      setReaders(server.paths, 'nobody')
       server.startsNetqdOnDemand = false
       server.extras = ['netq-gui']
     }

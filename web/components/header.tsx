@@ -1,9 +1,9 @@
 import { useEffect } from 'preact/hooks'
-import { consoleSessionRoute } from '../../src/console/definitions/routes.ts'
 import { countAlerts } from '../../src/detect/definitions/alerts/api-alerts.ts'
-import { fetchConsoleJson, useSession } from '../lib/api.ts'
+import { useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import type { PageEntry, Section } from '../lib/sections.ts'
+import { startLogout } from '../lib/session-end.ts'
 import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
 import { SearchButton } from '../pages/search/search-button.tsx'
 import { PageLink, StatusIcon } from './common.tsx'
@@ -17,8 +17,6 @@ interface HeaderProps {
 
 export function Header({ sections, activePage }: HeaderProps) {
   const { user, role, server } = useSession()
-  const logOut = () =>
-    fetchConsoleJson(consoleSessionRoute.path, { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
     <header>
       <div class="header-bar">
@@ -34,7 +32,12 @@ export function Header({ sections, activePage }: HeaderProps) {
             {role}
           </span>
         )}
-        <button type="button" class="plain header-logout" onClick={logOut} title={`${user} on ${server}`}>
+        <button
+          type="button"
+          class="plain header-logout"
+          onClick={startLogout}
+          title={`${user} on ${server}`}
+        >
           Log out
         </button>
       </div>

@@ -76,6 +76,7 @@ function TimePopover({ around, onClose }: TimePopoverProps) {
   return (
     <div class="time-popover" role="dialog" aria-label="Select a time">
       <form
+        autocomplete="off"
         noValidate
         onSubmit={(event) => {
           event.preventDefault()

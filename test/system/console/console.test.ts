@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
+import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
@@ -14,6 +16,7 @@ import type { Row } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
+import { setReaders } from '../../support/readers.ts'
 import { until } from '../../support/until.ts'
 
 const consoles = new TestConsoles()
@@ -91,6 +94,7 @@ it('asks for a one-time code, and shows the login page on every server once the 
   const secret = 'a1'.repeat(20)
   // No server has such an account, so only the one that verified the password can know of the lock.
   writeFileSync(usersFile, `HOTP/T30 night-shift - ${secret}\n`)
+  setReaders(paths, 'nobody', 'night-shift')
   onTestFinished(() => installFakePam(PASSWORD, paths))
   writePamConfig(
     paths,
@@ -125,6 +129,142 @@ it('asks for a one-time code, and shows the login page on every server once the 
     await current.getByText('your account was locked').waitFor({ timeout: 60_000 })
   await terminal.getByLabel('Password').waitFor()
   expect(errors).toEqual([])
+})
+
+const TYPED_SECRET = 'typed-by-the-first-user'
+
+/** Opens a further tab with a command in its terminal, and with entries in both kinds of storage. */
+async function openUsedTerminal(page: Page): Promise<Page> {
+  const tab = await page.context().newPage()
+  await tab.goto('/cluster')
+  await expect.poll(() => tab.evaluate('localStorage.length')).toBe(1)
+  await goToPage(tab, 'Terminal')
+  await tab.locator('#line').fill(`show ${TYPED_SECRET}`)
+  await tab.keyboard.press('Enter')
+  await tab.getByText('exit status').waitFor()
+  await tab.evaluate('sessionStorage.draft = window.cached = "private"')
+  return tab
+}
+
+async function expectLoggedOut(tab: Page): Promise<void> {
+  await tab.getByLabel('Password').waitFor({ timeout: 60_000 })
+  expect(await tab.evaluate('[localStorage.length, sessionStorage.length, "cached" in window]')).toEqual([
+    0,
+    0,
+    false,
+  ])
+}
+
+async function expectEmptyTerminal(tab: Page): Promise<void> {
+  await goToPage(tab, 'Terminal')
+  await tab.getByText('Press Tab to complete').waitFor()
+  await tab.locator('#line').press('ArrowUp')
+  expect(await tab.locator('#line').inputValue()).toBe('')
+}
+
+/** Returns a function that tries the page's current session on a server, as a copy of its cookie would. */
+async function copySession(page: Page): Promise<(server: LabServer) => Promise<number>> {
+  const [{ name, value }] = await page.context().cookies()
+  const options = { headers: { cookie: `${name}=${value}` }, rejectUnauthorized: false, agent: false }
+  return async (server) => {
+    const [response] = await once(
+      request(`${toConsoleUrl(server)}/console/session`, options).end(),
+      'response',
+    )
+    return response.resume().statusCode
+  }
+}
+
+it('a logout leaves nothing in any tab, nor behind the Back button', async () => {
+  const { page, errors } = await consoles.openLoggedIn(consoles.cluster.servers[1]!)
+  const tab = await openUsedTerminal(page)
+  for (const path of ['/console/session', '/console/cluster', '/console/configuration', '/api/v1/agents'])
+    expect((await page.request.get(path)).headers()['cache-control'], path).toBe('no-store')
+  await page.getByRole('button', { name: 'Log out' }).click()
+  for (const current of [page, tab]) await expectLoggedOut(current)
+  expect(await page.context().cookies()).toEqual([])
+  await tab.goBack()
+  await expectLoggedOut(tab)
+  await logIn(tab, 'nobody', PASSWORD)
+  await expectEmptyTerminal(tab)
+  expect(errors).toEqual([])
+})
+
+it('refuses an account without a group, and leaves nothing when it loses its group', async () => {
+  const server = consoles.cluster.servers[2]!
+  const { page, errors } = await consoles.open(server)
+  await logIn(page, 'daemon', PASSWORD)
+  await page.getByText(/: sudo adduser daemon netq-reader$/).waitFor()
+  expect(await page.context().cookies()).toEqual([])
+  setReaders(server.paths, 'nobody', 'daemon')
+  await logIn(page, 'daemon', PASSWORD)
+  await page.getByRole('button', { name: 'Log out' }).waitFor()
+  const tab = await openUsedTerminal(page)
+  setReaders(server.paths, 'nobody')
+  await expectLoggedOut(tab)
+  await tab.getByText('denied access').waitFor()
+  await logIn(tab, 'root', PASSWORD)
+  await expectEmptyTerminal(tab)
+  expect(errors).toEqual([])
+})
+
+it("empties the first user's tabs when another user logs in", async () => {
+  const { page } = await consoles.open(consoles.cluster.servers[1]!)
+  const stale = await page.context().newPage()
+  await stale.goto('/')
+  await stale.getByLabel('Password').waitFor()
+  await logIn(page, 'root', PASSWORD)
+  await page.getByRole('button', { name: 'Log out' }).waitFor()
+  const tab = await openUsedTerminal(page)
+  await logIn(stale, 'nobody', PASSWORD)
+  await tab.getByTitle('nobody has the role reader').waitFor()
+  expect(await tab.evaluate('[sessionStorage.length, "cached" in window]')).toEqual([0, false])
+  await expectEmptyTerminal(tab)
+})
+
+it('empties a page that the browser keeps for its Back button, and loads it again on return', async () => {
+  const { page } = await consoles.openLoggedIn(consoles.cluster.servers[1]!)
+  // Playwright turns that cache off.
+  const dispatch = (type: string) =>
+    page.evaluate(`dispatchEvent(new PageTransitionEvent('${type}', { persisted: true }))`)
+  await dispatch('pagehide')
+  expect(await page.getByRole('main').count()).toBe(0)
+  await dispatch('pageshow')
+  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+})
+
+it.each(['netq-gui', 'cts-auth'] as const)(
+  'says that a logout is not complete while %s is down, and completes it afterward',
+  async (service) => {
+    const [other, server] = consoles.cluster.servers as [LabServer, LabServer]
+    const { page, errors } = await consoles.openLoggedIn(server)
+    const tab = await openUsedTerminal(page)
+    const fetchStatus = await copySession(page)
+    await server.services.kill(service)
+    await page.getByRole('button', { name: 'Log out' }).click()
+    for (const current of [page, tab]) await current.getByText('has not confirmed the logout').waitFor()
+    expect(await tab.content()).not.toContain(TYPED_SECRET)
+    expect(await findA11yViolations(page)).toEqual([])
+    await server.services.start(service)
+    for (const current of [page, tab]) await expectLoggedOut(current)
+    await until('the session has ended everywhere', async () => (await fetchStatus(other)) === 401)
+    expect(errors).toEqual([])
+  },
+)
+
+it('ends the session at the next request if the tab was closed after a logout that failed', async () => {
+  const server = consoles.cluster.servers[2]!
+  const { page } = await consoles.openLoggedIn(server)
+  const fetchStatus = await copySession(page)
+  await page.context().setOffline(true)
+  await page.getByRole('button', { name: 'Log out' }).click()
+  await page.getByText('has not confirmed the logout').waitFor()
+  await page.goto('about:blank')
+  await page.context().setOffline(false)
+  expect(await fetchStatus(server)).toBe(200)
+  expect((await page.goto('/api/v1/agents'))!.status()).toBe(401)
+  expect(await fetchStatus(server)).toBe(401)
+  expect(await page.context().cookies()).toEqual([])
 })
 
 it('stays available while other clients send slowly, and disconnects them', async () => {

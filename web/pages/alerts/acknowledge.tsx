@@ -49,7 +49,7 @@ export function AcknowledgeForm({ alert, isDetailed = false }: AcknowledgeFormPr
   return (
     <>
       {isOffered && (
-        <form class="alert-acknowledge" onSubmit={submit}>
+        <form autocomplete="off" class="alert-acknowledge" onSubmit={submit}>
           {isDetailed && !isUndo && (
             <input
               aria-label="Comment"

@@ -33,6 +33,7 @@ export function CompareForm({ onSubmit, ...current }: CompareFormProps) {
   }
   return (
     <form
+      autocomplete="off"
       class="compare-form"
       noValidate
       onSubmit={(event) => {

@@ -76,6 +76,7 @@ export function ImpactPage() {
         <PageLink to="/validation/redundancy">Single points of failure</PageLink>
       </div>
       <form
+        autocomplete="off"
         class="node-toolbar"
         onSubmit={(event) => {
           event.preventDefault()

@@ -99,6 +99,7 @@ export function ObjectForm({ edit, configuration, onSaved, onClose }: ObjectForm
   const folded = fields.filter((field) => field.form.isRare && !hasOwnValue(field, stored))
   return (
     <form
+      autocomplete="off"
       ref={element}
       class="object-form"
       aria-label={title}

@@ -45,6 +45,7 @@ export function ParameterForm({ parameters, params, onSubmit }: ParameterFormPro
     >
       <summary>Search options</summary>
       <form
+        autocomplete="off"
         class="parameters query-form"
         onSubmit={(event) => {
           event.preventDefault()

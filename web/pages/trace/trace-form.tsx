@@ -46,7 +46,7 @@ export function TraceForm({ needsVlan }: { readonly needsVlan: boolean }) {
     </label>
   )
   return (
-    <form class="trace-form" onSubmit={submit}>
+    <form autocomplete="off" class="trace-form" onSubmit={submit}>
       <div class="trace-ends">
         {ENDS.map(toInput)}
         <button type="submit" class="primary">
