@@ -98,6 +98,11 @@ function defineTests() {
     const systemctl = async (...args: string[]) => (await node.system('systemctl', ...args)).out.trim()
     const show = (property: string) => systemctl('show', '--value', `--property=${property}`, 'netqd')
     const query = () => node.system('runuser', '-u', 'nobody', '--', 'netq', 'switch', 'show', 'agents')
+    expect(await query()).toMatchObject({
+      status: 3,
+      err: expect.stringContaining('sudo adduser nobody netq-reader\n'),
+    })
+    await node.system('adduser', 'nobody', 'netq-reader')
     const shown = { status: 0, out: expect.stringMatching(/^switch +Fresh /m) }
     await until('the switch is shown', async () => /^switch +Fresh /m.test((await query()).out))
     await waitForIdleNetqd()

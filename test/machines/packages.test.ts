@@ -178,17 +178,20 @@ function defineTests() {
 
   it('serve the console to local accounts, independent of netq-appliance', async () => {
     const system = async (...argv: string[]) => (await machine.system(...argv)).out.trim()
+    expect(await system('getent', 'group', 'netq-reader')).toMatch(/^netq-reader:x:\d+:$/)
     await machine.system('sh', '-c', 'echo cumulus:s3cret | chpasswd')
     const script = `
       const origin = 'https://127.0.0.1:9443'
       const logIn = (password) => fetch(origin + '/console/session', {
         method: 'POST', headers: { origin }, body: JSON.stringify({ user: 'cumulus', password }),
       })
-      const all = [logIn('guessed'), logIn('s3cret').then(({ headers }) =>
-        fetch(origin + '/console/cluster', { headers: { cookie: headers.get('set-cookie').split(';')[0] } }))]
+      const all = [logIn('guessed'), logIn('s3cret').then((answer) => !answer.ok ? answer :
+        fetch(origin + '/console/cluster', { headers: { cookie: answer.headers.get('set-cookie').split(';')[0] } }))]
       Promise.all(all).then((answers) => console.log(...answers.map(({ status }) => status)), () => {})`
     const console = () =>
       system('env', 'NODE_TLS_REJECT_UNAUTHORIZED=0', '/usr/lib/netq/node', '--no-warnings', '--eval', script)
+    await until('an account without a group is refused', async () => (await console()) === '403 403')
+    await system('adduser', 'cumulus', 'netq-reader')
     await until('a local account can log in', async () => (await console()) === '403 200')
     const pid = await pidOf('netq-gui')
     await system('systemctl', 'restart', 'netq-appliance.service')

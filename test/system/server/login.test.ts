@@ -41,6 +41,7 @@ EOF
 # What the netq packages set up.
 cp '${REPO}/packaging/netq-ts/pam' /etc/pam.d/netq
 groupadd --force --system netq
+groupadd --force --system netq-reader
 # There is no network here, so the documented apt-get installs the downloaded packages, slapd among them.
 apt-get() { dpkg --install --no-triggers '${PACKAGES}'/*.deb; }
 ${readDocumented('Log in with LDAP')}
@@ -113,8 +114,14 @@ function addLdapUser(user: string): string {
   return `ldapadd ${AS_ADMIN} <<< '${entry}\nuserPassword: ${PASSWORD}'`
 }
 
+const READERS_DN = `cn=netq-reader,ou=groups,${BASE}`
+
+function addLdapReader(user: string): string {
+  return `${addLdapUser(user)}\n${modify(READERS_DN, `add: memberUid\\nmemberUid: ${user}`)}`
+}
+
 const addLocalUser = (user: string) =>
-  `useradd -l ${user}; usermod -p "$(openssl passwd -6 ${PASSWORD})" ${user}`
+  `useradd -l -G netq-reader ${user}; usermod -p "$(openssl passwd -6 ${PASSWORD})" ${user}`
 
 /** Logs each user in, runs each one's command, and returns the code with which each session ended. */
 async function endSessions(add: (user: string) => string, commands: Record<string, string>) {
@@ -146,6 +153,7 @@ it('locking, expiring or deleting a local account ends its session, and a passwo
     chage1: 'chage -E 0 chage1',
     userdel1: 'userdel userdel1',
     replaced: 'userdel replaced; useradd -l -u 4711 -p x replaced',
+    removed: 'gpasswd -d removed netq-reader',
     changed: 'usermod -p x changed; chage -d 0 changed',
   })
   expect(codes).toEqual({
@@ -155,12 +163,13 @@ it('locking, expiring or deleting a local account ends its session, and a passwo
     chage1: 'account-denied',
     userdel1: 'account-deleted',
     replaced: 'account-deleted',
+    removed: 'account-no-role',
   })
 })
 
 it('an LDAP account logs in, and administers while it is in the LDAP group netq', async () => {
   const server = startLoginServer(system.paths)
-  await system.run(addLdapUser('bob'))
+  await system.run(addLdapReader('bob'))
   expect(await server.logIn('alice', 'guessed')).toMatchObject(REJECTED)
   expect(await server.logIn('nobody-at-all', PASSWORD)).toEqual(REJECTED)
   expect(await server.logIn('bob', PASSWORD)).toMatchObject({ ok: true, administers: false })
@@ -172,15 +181,33 @@ it('an LDAP account logs in, and administers while it is in the LDAP group netq'
   await system.run(modify(`cn=netq,ou=groups,${BASE}`, 'add: memberUid\\nmemberUid: alice'))
 })
 
+it('the command in the refusal lets a local or an LDAP account log in', async () => {
+  const server = startLoginServer(system.paths)
+  await system.run(`${addLocalUser('carol')}; gpasswd -d carol netq-reader\n${addLdapUser('dave')}`)
+  for (const user of ['carol', 'dave']) {
+    expect(await server.logIn(user, 'guessed')).toMatchObject(REJECTED)
+    const command = (await server.logIn(user, PASSWORD)).why.split(': sudo ')[1]
+    expect(command).toBe(`adduser ${user} netq-reader`)
+    await system.run(command)
+    expect(await server.logIn(user, PASSWORD)).toMatchObject({ ok: true, role: 'reader' })
+  }
+})
+
 it('a deleted LDAP entry, shadowExpire and a permanent ppolicy lock end the session', async () => {
-  const codes = await endSessions(addLdapUser, {
+  const codes = await endSessions(addLdapReader, {
     deleted: `ldapdelete ${AS_ADMIN} ${toDn('deleted')}`,
     expired: setAttribute('expired', 'shadowExpire', '1'),
     locked: setAttribute('locked', 'pwdAccountLockedTime', '000001010000Z'),
     lockedout: setAttribute('lockedout', 'pwdAccountLockedTime', '20200101000000Z'),
+    unlisted: modify(READERS_DN, 'delete: memberUid\\nmemberUid: unlisted'),
     rekeyed: setAttribute('rekeyed', 'userPassword', '!x'),
   })
-  expect(codes).toEqual({ deleted: 'account-deleted', expired: 'account-denied', locked: 'account-denied' })
+  expect(codes).toEqual({
+    deleted: 'account-deleted',
+    expired: 'account-denied',
+    locked: 'account-denied',
+    unlisted: 'account-no-role',
+  })
 })
 
 it('pam_oath asks for a one-time code after the right password, and accepts it once', async () => {

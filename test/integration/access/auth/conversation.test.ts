@@ -6,6 +6,7 @@ import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluste
 import { INVALID_CREDENTIALS_MESSAGE } from '../../../../src/base/platform/native/pam.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
+import { setReaders } from '../../../support/readers.ts'
 
 const TIMED_OUT = { ok: false, why: 'the login has timed out: start again' }
 /** For the user `ftp`, pam_ftp asks a hidden question at each use, and accepts any answer. */
@@ -17,6 +18,7 @@ let server: ReturnType<typeof startLoginServer>
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'pa-')))
   writePamConfig(paths, PROMPT, PROMPT, PERMIT)
+  setReaders(paths, 'ftp', 'daemon')
   server = startLoginServer(paths)
 })
 afterEach(() => {

@@ -36,28 +36,42 @@ async function logIn(body: object): Promise<{ status: number; answer: unknown }>
 
 describe('a login', () => {
   it.each([
-    ['root', {}, true],
-    ['nobody', {}, false],
-    ['nobody', { group: NOGROUP }, true],
-    ['not-a-user-of-the-system', {}, false],
+    ['root', '', true],
+    ['nobody', `netq-reader:x:${NOGROUP}:`, false],
+    ['nobody', `netq:x:${NOGROUP}:`, true],
+    ['not-a-user-of-the-system', 'netq-reader:x:1:alice,not-a-user-of-the-system', false],
+  ])('of %s with the right password and %j has admin rights: %s', async (user, groups, administers) => {
+    writeFileSync(paths.groups, `${groups}\n`)
+    expect(await logIn({ user, password: PASSWORD })).toEqual({
+      status: 200,
+      answer: {
+        ok: true,
+        user,
+        administers,
+        role: administers ? 'administrator' : 'reader',
+        session: expect.any(String),
+      },
+    })
+  })
+
+  const wrong = { ok: false, why: 'incorrect user name or password, or the account is locked' }
+  it.each([
+    ['nobody', 'sudo adduser nobody netq-reader'],
+    ['radius user', "sudo useradd -G netq-reader -s /usr/sbin/nologin 'radius user'"],
   ])(
-    'of %s with the right password and %j has admin rights: %s',
-    async (user, { group }: { group?: number }, administers) => {
-      if (group !== undefined) writeFileSync(paths.groups, `netq:x:${group}:\n`)
-      expect(await logIn({ user, password: PASSWORD })).toEqual({
-        status: 200,
-        answer: {
-          ok: true,
-          user,
-          administers,
-          role: administers ? 'administrator' : 'reader',
-          session: expect.any(String),
-        },
+    'of %s, who is in no group, is refused with the command, after the right password',
+    async (user, command) => {
+      writeFileSync(paths.groups, `netq-reader:x:1:${user}x\nother:x:${NOGROUP}:${user}\n`)
+      const { logIn, loginEvents } = startLoginServer(paths)
+      expect(await logIn(user, 'guessed')).toEqual(wrong)
+      expect(await logIn(user, PASSWORD)).toEqual({
+        ok: false,
+        why: `Your account is in none of netq's groups. To let it log in, an administrator runs on this server: ${command}`,
       })
+      expect(loginEvents.at(-1)).toMatchObject({ user, result: 'denied', code: 'login-no-role' })
     },
   )
 
-  const wrong = { ok: false, why: 'incorrect user name or password, or the account is locked' }
   const missing = { ok: false, why: 'the user name or password is missing' }
   it.each([
     [{ user: 'root', password: 'x' }, wrong],

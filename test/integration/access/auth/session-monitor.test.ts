@@ -7,6 +7,7 @@ import { SessionManager } from '../../../../src/access/auth/sessions.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { MAX_REVOKED_SESSIONS } from '../../../../src/cluster/definitions/server-report.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
+import { setReaders } from '../../../support/readers.ts'
 
 /** Only PAM knows this account, so another server cannot check it. */
 const PAM_ONLY_USER = 'not-a-user-of-the-system'
@@ -22,7 +23,10 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pa-'))
   first = resolvePaths(join(root, 'first'))
   second = resolvePaths(join(root, 'second'))
-  for (const paths of [first, second]) setAccountRule(paths, 'pam_permit.so')
+  for (const paths of [first, second]) {
+    setAccountRule(paths, 'pam_permit.so')
+    setReaders(paths, PAM_ONLY_USER, 'daemon')
+  }
   vi.useFakeTimers({ toFake: ['performance', 'Date'], now: Date.now() })
 })
 afterEach(() => {
@@ -56,6 +60,24 @@ it('the server that verified the password revokes the session everywhere, for go
       code: 'account-denied',
     },
   ])
+})
+
+it.each([PAM_ONLY_USER, 'daemon'])("the session of %s ends when it leaves netq's groups", async (user) => {
+  const [issuer, peer] = [first, second].map(startLoginServer)
+  const { session } = await issuer.logIn(user, PASSWORD)
+  setReaders(first)
+  await issuer.monitor.poll()
+  peer.monitor.exchangeReports([issuer.buildReport()])
+  for (const server of [issuer, peer]) expect(await server.lookUp(session)).toEqual(LOCKED)
+  expect(issuer.events).toMatchObject([{ user, action: 'console session end', code: 'account-no-role' }])
+})
+
+it('while the verifying server is absent, another accepts only the members of its own groups', async () => {
+  const { session } = await startLoginServer(first).logIn('daemon', PASSWORD)
+  const peer = startLoginServer(second)
+  setReaders(second)
+  vi.advanceTimersByTime(15_000)
+  expect(await peer.lookUp(session)).toEqual({ ended: 'unwatched' })
 })
 
 it('a restarted server rechecks its sessions before it vouches for them, and remembers logouts', async () => {
