@@ -8,6 +8,7 @@ netq_fingerprints: []
 netq_api_token: ""
 netq_administrators: []
 netq_operators: []
+netq_readers: []
 netq_update_cache: true
 netq_backup_before_upgrade: true
 netq_stopped_upgrade: false

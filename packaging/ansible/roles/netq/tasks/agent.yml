@@ -25,6 +25,19 @@
   when: netq_is_server | bool and item not in netq_operator_group.stdout.split(':')[-1].split(',')
   changed_when: true
 
+- name: Read the group netq-reader
+  ansible.builtin.command: getent group netq-reader
+  register: netq_reader_group
+  when: netq_readers | length > 0
+  changed_when: false
+
+- name: Add the readers to the group netq-reader
+  ansible.builtin.command:
+    argv: [gpasswd, --add, "{{ item }}", netq-reader]
+  loop: "{{ netq_readers }}"
+  when: item not in netq_reader_group.stdout.split(':')[-1].split(',')
+  changed_when: true
+
 - name: Save the API token for the node's queries
   ansible.builtin.copy:
     content: "{{ netq_api_token }}\n"
