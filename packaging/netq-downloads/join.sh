@@ -63,14 +63,11 @@ check_machine() {
 	name=$(sed -n '1s/ .*//;1p' /var/lib/netq/node-identity 2>/dev/null || uname -n)
 }
 
-# Joining archives this machine's store, so it may hold only what the machine's own agent has reported.
-check_data() {
-	[ -n "$(ls -A /var/lib/cts/redis 2>/dev/null)" ] || return 0
-	netq show agents json >agents 2>/dev/null && grep -q '"agents"' agents ||
-		refuse 'this machine has the data of a telemetry server that does not answer, in /var/lib/cts. Start that server, or move the directory away'
-	others=$(grep -o '"hostname": *"[^"]*"' agents | cut -d'"' -f4 | grep -vixF "$name" | sort -u | head -n 5 | xargs)
-	[ -z "$others" ] ||
-		refuse "this server holds the data of other nodes, such as $others. To keep it, grow the cluster from this server. To give it up, decommission those nodes here"
+# A server that is in use refuses to join. Ask it before anything is installed, or the token spent.
+# shellcheck disable=SC2046
+ask_local_server() {
+	set -- netq config ts add server $(cut -d' ' -f1 servers) dry-run
+	! "$@" json 2>/dev/null | grep -q '"unformable"' || fail "$("$@" 2>&1)"
 }
 
 # present_token [<fingerprint>]: checks the token, or with this server's fingerprint spends it. The reply is
@@ -132,8 +129,10 @@ join_cluster() {
 	echo "Joining as $self."
 	present_token "$(openssl x509 -in /etc/cts/identity.crt -noout -fingerprint -sha256 | cut -d= -f2)"
 	pins=$(sed -n 's/\(.*\) \(.*\)/{"server":"\1","fingerprint":"\2"}/p' servers | paste -sd,)
+	invited=$(grep -v ' ' servers | grep -vxF "$self" | sed 's/.*/"&"/' | paste -sd,)
 	curl --fail --silent --show-error --noproxy '*' --unix-socket /run/cts/cts-auth-admin.sock --output /dev/null \
-		--header 'content-type: application/json' --data "{\"pins\":[$pins]}" http://localhost/v1/setup/pins ||
+		--header 'content-type: application/json' --data "{\"pins\":[$pins],\"invited\":[$invited]}" \
+		http://localhost/v1/setup/pins ||
 		fail "cannot pin the certificates of the cluster. For a new line, run on $address: netq setup join $self"
 	# shellcheck disable=SC2046
 	run_logged netq config ts add server $(cut -d' ' -f1 servers) || fail "$(cat log)"
@@ -173,8 +172,8 @@ directory=$(mktemp -d -p /var/tmp)
 trap 'rm -rf "$directory"' EXIT
 cd "$directory"
 check_machine
-check_data
 present_token
+ask_local_server
 download_packages
 install_packages
 join_cluster

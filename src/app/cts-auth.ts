@@ -70,7 +70,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
       await serveHealth(deps, server, health, limits)
       return deps.systemd.ready()
     }
-    await servePeers(deps, control, limits, notifier)
+    await servePeers(deps, control, limits, notifier, health)
     await serveHealth(deps, server, health, limits)
 
     startAddressChangeCheck(deps, control)

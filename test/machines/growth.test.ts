@@ -126,7 +126,7 @@ function defineTests() {
 
   it('a line refuses a server that holds the data of other nodes', async () => {
     const line = lines['10.0.0.6']!.replace(/10\.0\.0\.6\)$/, '10.0.0.5)')
-    await expectRefusal('ts01', line, /holds the data of other nodes, such as leaf01 leaf02/)
+    await expectRefusal('ts01', line, /10\.0\.0\.5 is in use/)
   })
 
   it('two pasted lines make a cluster in which all agents report, with one INFO', async () => {

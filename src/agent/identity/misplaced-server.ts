@@ -1,9 +1,13 @@
 import { networkInterfaces } from 'node:os'
 import { callRoute } from '../../base/http/client/call-route.ts'
-import { isAddressMissing, readServerAddresses } from '../../base/platform/net/server-addresses.ts'
+import {
+  getBoundAddress,
+  isAddressMissing,
+  readServerAddresses,
+} from '../../base/platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { findMisplacement } from '../../cluster/definitions/misplacement.ts'
-import { otherServersRoute } from '../../cluster/definitions/routes.ts'
+import { otherServersRoute, showServersRoute } from '../../cluster/definitions/routes.ts'
 import { readMemberState } from './local-membership.ts'
 
 /**
@@ -17,7 +21,8 @@ export async function isOnMisplacedServer(paths: InstallPaths): Promise<boolean>
     const configured = readServerAddresses(paths)
     const address = (await isAddressMissing(configured)) ? undefined : configured.address
     const local = Object.values(networkInterfaces()).flatMap((list = []) => list.map((one) => one.address))
-    if ((address === undefined ? local : [address]).some((ip) => !findMisplacement(state, ip))) return false
+    if ((address === undefined ? local : [address]).some((ip) => !findMisplacement(state, ip)))
+      return address !== undefined && address !== getBoundAddress(configured) && isDuplicate(paths)
   } catch {
     // The server's addresses are invalid, which cts-auth reports.
     return false
@@ -26,5 +31,13 @@ export async function isOnMisplacedServer(paths: InstallPaths): Promise<boolean>
   return callRoute(paths.ctsAuthSocket, otherServersRoute, {}).then(
     () => false,
     () => true,
+  )
+}
+
+/** A clone that does not bind its announced address has it too. Only cts-auth finds its original. */
+function isDuplicate(paths: InstallPaths): Promise<boolean> {
+  return callRoute<object>(paths.ctsAuthSocket, showServersRoute, { json: true }).then(
+    (servers) => 'misplaced' in servers,
+    () => false,
   )
 }

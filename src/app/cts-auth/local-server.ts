@@ -11,6 +11,7 @@ import {
 } from '../../base/platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../../base/platform/versioned-files.ts'
 import { ClusterState } from '../../cluster/peers/cluster-state.ts'
+import { isRunningElsewhere } from '../../cluster/peers/duplicate-member.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../../cluster/peers/local-address.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../cluster/pki/identity.ts'
 import { listServerNames } from '../../cluster/pki/server-names.ts'
@@ -56,6 +57,7 @@ export async function loadLocalServer({
   const state = new ClusterState(paths)
   state.load(log.warning)
   const addresses = await resolveAddresses({ address: configuredAddress, bindAddress }, state, log)
+  if (state.desired?.formed) state.isDuplicate = await isRunningElsewhere(addresses, identity.fingerprint)
   return { identity, state, addresses, self: addresses.address ?? '127.0.0.1' }
 }
 

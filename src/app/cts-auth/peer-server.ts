@@ -6,6 +6,7 @@ import { removeHostsLocally } from '../../cluster/api/commands/decommission.ts'
 import { handleRestoreStagingRequest } from '../../cluster/api/commands/remote-restore-staging.ts'
 import { writeSettingLocally } from '../../cluster/api/core/forward-to-master.ts'
 import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../cluster/definitions/peer.ts'
+import { evaluateProbe } from '../../cluster/health/probes.ts'
 import { createPeerServer } from '../../cluster/peers/server.ts'
 import { editBaselineLocally } from '../../detect/api/baseline.ts'
 import { readHistoryRoute } from '../../history/definitions/routes.ts'
@@ -14,6 +15,7 @@ import { openStatsStore } from '../../stats/backend.ts'
 import { handleStatsPeerRequest } from '../../stats/peer-client.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import type { ControlLoop } from './control-loop.ts'
+import type { HealthSources } from './health.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
 import type { NotifierSettings } from './notifier.ts'
 import type { RateLimits } from './rate-limits.ts'
@@ -24,12 +26,20 @@ export async function servePeers(
   control: ControlLoop,
   { peerSources, throttled }: RateLimits,
   notifier: NotifierSettings,
+  health: HealthSources,
 ): Promise<void> {
   const { self, identity, addresses, state, controller, executor, keys, local, flusher } = control
   const statsStore = openStatsStore(paths)
   const server = createPeerServer(identity, state, {
     log,
     report: () => controller.report(),
+    readHealth: async () => {
+      const snapshot = await health.snapshot()
+      return {
+        isLoaded: evaluateProbe('health', snapshot).ok,
+        acceptsWrites: evaluateProbe('primary', snapshot).ok,
+      }
+    },
     clusterKey: (ip) => {
       state.requireMember()
       const sharedKeys = keys.share()
@@ -43,8 +53,8 @@ export async function servePeers(
     wakeUp: () => controller.wakeUp(),
     restartSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     trust: (server, fingerprint, ip) => {
-      if (server === self || state.pin(server) === fingerprint) return
-      state.setPin(server, fingerprint)
+      if (server === self || (state.pin(server) === fingerprint && !state.needsJoinLine(server))) return
+      state.trust(server, fingerprint)
       log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
       controller.wakeUp()
     },

@@ -36,6 +36,7 @@ export const changeBlockers = defineCatalog({
     (f) => `${f.server} cannot become the master: ${unreachableReasons.format(f.why)}`,
   ),
   'cannot-join': defineMessage({ why: unreachableReasons.schema }, (f) => unreachableReasons.format(f.why)),
+  'in-use': defineMessage({ reason: controllerReasons.schema }, (f) => controllerReasons.format(f.reason)),
   'never-asked': serverMessage((f) => `${f.server} cannot become the master: it has not been contacted yet`),
   'not-online': serverMessage((f) => `${f.server} cannot become the master: it is not an online replica`),
   'engine-incompatible': defineMessage(

@@ -3,7 +3,7 @@ import { engineConflictSchema, formatEngineConflict } from '../../cluster/defini
 import { pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { joinWithAnd } from '../text/format/short-list.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
-import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from './schemas.ts'
+import { nameListSchema, numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
 
 const server = { server: safeNameSchema }
@@ -44,11 +44,6 @@ export const controllerReasons = defineCatalog({
   alone: fixedMessage('running as a standalone server'),
 
   // Cluster formation.
-  'own-data': defineMessage(
-    { ...server, self: safeNameSchema },
-    (f) =>
-      `${f.server} has already formed a cluster with this server list, but ${f.self} has its own data: put ${f.server} first in the list`,
-  ),
   joining: serverMessage((f) => `joining the cluster that ${f.server} already belongs to`),
   'waiting-for-server': defineMessage(
     { ...server, why: unreachableReasons.schema },
@@ -62,10 +57,33 @@ export const controllerReasons = defineCatalog({
     { ...server, theirs: nameListSchema, ours: nameListSchema },
     (f) => `server lists differ: ${f.server} has ${f.theirs.join(' ')}, this server has ${f.ours.join(' ')}`,
   ),
-  'data-elsewhere': defineMessage(
-    { ...server, self: safeNameSchema },
-    (f) => `${f.server} holds data and ${f.self} is empty: put ${f.server} first in the list`,
+  /** `channels` counts those that the other store lacks. `order` is a list that would lose nothing. */
+  'server-in-use': defineMessage(
+    {
+      ...server,
+      hosts: numberFactSchema,
+      devices: numberFactSchema,
+      channels: numberFactSchema,
+      order: optionalField(nameListSchema),
+    },
+    (f) => {
+      const uses = [
+        {
+          count: f.hosts,
+          noun: 'host',
+          command: "netq decommission '*' yes (once their agents are stopped)",
+        },
+        { count: f.devices, noun: 'device', command: 'netq del device <name>' },
+        { count: f.channels, noun: 'channel', command: 'netq del channel <name>' },
+      ].filter(({ count }) => count > 0)
+      const lost = joinWithAnd(uses.map(({ count, noun }) => pluralize(count, noun)))
+      const keep = f.order
+        ? ` To form a new cluster with that data, run on all three servers: netq config ts add server ${f.order.join(' ')}.`
+        : ''
+      return `${f.server} is in use: joining would discard its ${lost}.${keep} To discard that data on purpose, run on ${f.server}: ${joinWithAnd(uses.map(({ command }) => command))}, then repeat the command`
+    },
   ),
+  'store-unread': serverMessage((f) => `waiting for the Redis of ${f.server} to load its data`),
   forming: fixedMessage('all three servers have the same server list; forming the cluster'),
   'waiting-for-first': serverMessage((f) => `waiting for ${f.server} to form the cluster`),
 

@@ -8,6 +8,7 @@ import { describeUnexpectedError, errorMessage, type Logger } from '../../base/p
 import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import type { PeerPollResult, ServerReport } from '../definitions/server-report.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
+import { listIssuedInvitations, updateInvitations } from '../peers/invitations.ts'
 import type { ActionExecutor } from './act/executor.ts'
 import type { KeyRotator } from './act/key-rotator.ts'
 import { collectReports, listUnsupportedPeers } from './decide/cluster-facts.ts'
@@ -185,6 +186,7 @@ export class ClusterController {
     const migrationProblem =
       redis?.isUnmigrated && redis.role === 'master' ? executor.migration.problem : undefined
     const filled = redis?.role === 'master' ? housekeeping.memoryUsage : undefined
+    const invited = listIssuedInvitations(state)
     return {
       ip: this.deps.self,
       version: this.deps.version,
@@ -193,6 +195,7 @@ export class ClusterController {
       clock: clock.now(),
       ...(state.desired ? { desired: state.desired } : {}),
       ...(state.proposal ? { proposal: state.proposal } : {}),
+      ...(invited.length > 0 ? { invited } : {}),
       ...(executor.refusal ? { refusal: executor.refusal } : {}),
       ...(state.left ? { left: state.left } : {}),
       ...(executor.outdated.size > 0 ? { outdated: [...executor.outdated] } : {}),
@@ -365,6 +368,7 @@ export class ClusterController {
     this.rest.observeOwn(mine, clock.monotonicNow())
     this.logUnsupportedPeers(peers)
     this.finalizeProposal(mine, peers)
+    updateInvitations(this.deps, peers)
     this.paths.update(mine, peers)
     const seen = this.timers.buildView(self, mine, peers)
     const view: ControlDecisionInput = {

@@ -15,6 +15,7 @@ import {
 import type { Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { connectRedis } from '../../store/client/connection.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
 import { requireSigner } from '../../store/ingest/dial.ts'
 import { migrateStore } from '../../store/migrations/migrate-store.ts'
 import { formatBackupName } from '../backup/files.ts'
@@ -30,12 +31,13 @@ import { allocateArchivePath, hardLinkDataToArchive, moveDataToArchive } from '.
 import type { RedisDataGuard } from '../redis/data-guard.ts'
 import { DiskTester } from '../redis/disk-test.ts'
 import type { RedisFileHandover } from '../redis/file-handover.ts'
+import { countMonitored } from '../redis/store-use.ts'
 import type { UnsavedDataTracker } from '../redis/unsaved-data.ts'
 import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
 import { PeerCaBundle } from './act/peer-ca-bundle.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
-import type { InfoListener } from './observe/local-probe.ts'
+import type { InfoListener, LocalProbeResult } from './observe/local-probe.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
 import { MasterLossDetector } from './observe/master-loss-detector.ts'
 import { probePath } from './observe/path-probe.ts'
@@ -79,7 +81,8 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
         verifyCertificate: requireSigner(state.pin(host)),
       }),
     async probeLocal(prefix) {
-      const result = await probeLocalServices(services, local, prefix, relay, deps.onInfo)
+      const probed = await probeLocalServices(services, local, prefix, relay, deps.onInfo)
+      const result = state.desired?.formed === false ? await addMonitored(deps, probed, prefix) : probed
       const unsaved = deps.unsaved.observe(result)
       const diskProblem = disk.poll(unsaved !== undefined || !isWriting(result.redis))
       return { ...result, ...(unsaved && { unsaved }), ...(diskProblem && { diskProblem }) }
@@ -87,6 +90,20 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
     createMasterLossDetector: (hooks) =>
       new MasterLossDetector({ ...hooks, localAddress: local.boundAddress }),
   }
+}
+
+/** A failure leaves the counts out, which keeps the server from joining until they can be read. */
+async function addMonitored(
+  { local, paths }: HostDeps,
+  result: LocalProbeResult,
+  prefix: string,
+): Promise<LocalProbeResult> {
+  if (!result.redis || result.redis.loading) return result
+  const monitored = await local
+    .redis()
+    .then((redis) => countMonitored({ redis, keys: buildStoreKeys(prefix) }, paths))
+    .catch(() => undefined)
+  return monitored ? { ...result, redis: { ...result.redis, monitored } } : result
 }
 
 const isWriting = (redis: RedisReport | undefined): boolean =>

@@ -1,7 +1,5 @@
-/** The routes of port 9003 that netq itself probes, with GET. cluster/health/http.ts has the others. */
+/** The route of port 9003 that netq itself probes, with GET. cluster/health/http.ts has the others. */
 
 import type { Route } from '../../base/protocol/route.ts'
-
-export const primaryProbeRoute = { path: '/primary' } satisfies Route
 
 export const healthProbeRoute = { path: '/health' } satisfies Route

@@ -36,6 +36,13 @@ export const peerRoutes = {
     method: 'GET',
     isOpenToProposed: true,
   },
+  /** A clone may use it too: any certificate that the server knows authorizes it, from any address. */
+  health: {
+    path: '/v1/health',
+    response: peerResponseSchemas.health,
+    responseName: 'health report',
+    method: 'GET',
+  },
   join: {
     path: '/v1/join',
     schema: () => peerRequestSchemas.join,

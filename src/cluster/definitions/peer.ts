@@ -111,6 +111,7 @@ export const peerResponseSchemas = {
   join: z.object({ key: clusterKey, keyring }),
   vote: z.object({ granted: z.boolean() }),
   done: z.object({}),
+  health: z.object({ isLoaded: z.boolean(), acceptsWrites: z.boolean() }),
   /** The current settings, a version conflict, or an acknowledgment. */
   notifier: z.union([
     z.object({ version: counterSchema, text: z.string().max(MAX_NOTIFIER_SETTINGS_CHARS) }),
@@ -201,6 +202,7 @@ export const peerRequestSchemas = {
 export type DecommissionPeerRequest = z.infer<typeof peerRequestSchemas.decommission>
 /** An unknown host appears in neither list. */
 export type DecommissionPeerResponse = z.infer<typeof peerResponseSchemas.decommission>
+export type MemberHealth = z.infer<typeof peerResponseSchemas.health>
 export type SharedKeys = z.infer<typeof peerResponseSchemas.join>
 export type SharedKeyring = z.infer<typeof keyring>
 export type ReplicationPosition = z.infer<typeof peerRequestSchemas.flush>

@@ -86,6 +86,10 @@ const load = z.object({
   connections: z.number(),
 })
 
+/** The number of hosts besides the server itself, and of polled devices. */
+export type MonitoredCounts = SchemaOutput<typeof monitoredCounts>
+const monitoredCounts = z.object({ hosts: counterSchema, devices: counterSchema })
+
 export type RedisReport = SchemaOutput<typeof redisReport>
 const redisReport = z.object({
   role: z.enum(['master', 'replica']),
@@ -145,6 +149,10 @@ const redisReport = z.object({
   tls: optionalField(z.boolean()),
   clearText: optionalField(lenientEnum('refused')),
   storeAccess: optionalField(lenientEnum('enrolled')),
+  /** The IDs of the notification channels, if any (cluster/redis/store-use.ts). */
+  channels: optionalField(z.array(safeNameSchema).max(10_000)),
+  /** Set while this server waits to join a cluster, once Redis has loaded its data. */
+  monitored: optionalField(monitoredCounts),
   /** The certificate pins published to the agents (netq_vouch). */
   certificates: optionalField(z.string().max(2000)),
   /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */
@@ -265,6 +273,8 @@ export const reportFieldsSchema = z.object({
   clock: z.number(),
   desired: optionalField(desiredConfig),
   proposal: optionalField(proposal),
+  /** The addresses for which this server has issued a join line that is still pending, if any. */
+  invited: optionalField(z.array(ipSchema).max(10)),
   aside: optionalField(archiveStatus),
   /**
    * Set for a while after a step-down request, so that other servers are preferred as master. `to` is the

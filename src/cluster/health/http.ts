@@ -9,7 +9,7 @@ import { formatPrometheusMetrics, PROMETHEUS_CONTENT_TYPE } from '../../base/tex
 import { DURATION_EXAMPLES, parseDuration } from '../../base/text/parse/time.ts'
 import type { HistoryStats } from '../../history/definitions/history-stats.ts'
 import type { QueryLatencies } from '../../query/definitions/query-latency.ts'
-import { healthProbeRoute, primaryProbeRoute } from '../definitions/health-routes.ts'
+import { healthProbeRoute } from '../definitions/health-routes.ts'
 import { collectMetrics } from './metrics.ts'
 import { buildHealthResponse, evaluateProbe, getFreshObservation, type HealthProbe } from './probes.ts'
 import type { HealthSnapshot, StoreStats } from './types.ts'
@@ -27,7 +27,7 @@ const REQUEST_TIMEOUT_MS = 5000
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
 const PROBE_PATHS: Readonly<Record<string, HealthProbe>> = {
   '/': 'primary',
-  [primaryProbeRoute.path]: 'primary',
+  '/primary': 'primary',
   '/master': 'primary',
   '/replica': 'replica',
   [healthProbeRoute.path]: 'health',

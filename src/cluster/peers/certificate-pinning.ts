@@ -19,7 +19,8 @@ export type ProposedServerSource = () => readonly string[]
 /**
  * Trust on first use, limited to addresses in this server's list: running `add server` here is the operator's
  * consent. A different certificate is rejected until an operator supplies its fingerprint
- * (cluster/api/commands/trust-server.ts), so that no command ever trusts whichever host connected last.
+ * (cluster/api/commands/trust-server.ts), so that no command ever trusts whichever host connected last. So is
+ * every certificate of an address that has a pending join line, until the line's token supplies it.
  * @param isAddressProven false if the peer only claims `ip`, as behind masquerading. Anyone can do that, so
  *   its certificate is not pinned until this server has connected to `ip` itself.
  */
@@ -43,6 +44,7 @@ export function verifyPeerCertificate(
   // A clone is never pinned, so that its address is free for the identity that it will get.
   const member = pinned === fingerprint ? undefined : state.findMemberByCertificate(fingerprint)
   if (member !== undefined) throw new UntrustedPeerError(create('member-identity', { server: ip, member }))
+  if (state.needsJoinLine(ip)) throw new UntrustedPeerError(create('needs-join-line', { server: ip }))
   if (pinned === undefined && !isAddressProven)
     throw new UntrustedPeerError(create('not-called-back', { server: ip }))
   if (pinned === undefined) state.setPin(ip, fingerprint)

@@ -29,6 +29,7 @@ import {
   type HistoryPeerResponse,
   MAX_PEER_RESPONSE_BYTES,
   MEMBERSHIPS_HEADER,
+  type MemberHealth,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   PEER_PORT,
@@ -62,6 +63,8 @@ const MAX_REASON_CHARS = 1000
 const SILENT_PEER_WAIT_MS = 200
 /** Timeout for operator commands. A busy peer can exceed PEER_TIMEOUT_MS. */
 const OPERATOR_TIMEOUT_MS = 10_000
+/** The peer may first poll the others. */
+const HEALTH_TIMEOUT_MS = 3500
 const SENTINEL_RESTART_TIMEOUT_MS = 10_000
 /** Time for a peer to get the store onto a busy disk. */
 const FLUSH_TIMEOUT_MS = 4000
@@ -214,6 +217,17 @@ export class PeerClient {
       if (presented === undefined) throw error
     }
     return presented!
+  }
+
+  /** Fetches the health of `ip`, which must present the certificate `pinned`. It also answers a clone. */
+  async fetchHealth(ip: string, pinned: string): Promise<MemberHealth> {
+    const verify = (shown = '') => {
+      if (shown !== pinned)
+        throw new PeerUnreachableError(
+          unreachableReasons.create('other-certificate', { server: ip, pinned, shown }),
+        )
+    }
+    return this.request(ip, peerRoutes.health, { timeoutMs: HEALTH_TIMEOUT_MS, verify })
   }
 
   /** Makes `ip` pin another member's certificate. */

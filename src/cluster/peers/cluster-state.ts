@@ -20,6 +20,12 @@ import {
 
 const INITIAL_STATE: PersistedClusterState = { pins: {}, vote: { epoch: 0, to: '' } }
 
+export type Invitations = NonNullable<PersistedClusterState['invited']>
+
+/** @param until the expiry of the join lines; undefined if another server has issued them */
+export const toInvitations = (servers: readonly string[], until?: number): Invitations =>
+  Object.fromEntries(servers.map((ip) => [ip, until === undefined ? {} : { until }]))
+
 /** The file operations on cluster.json and its copy. */
 const DISK = {
   exists: (path: string) => lstatSync(path, { throwIfNoEntry: false }) !== undefined,
@@ -37,6 +43,10 @@ export class ClusterState {
   private file: ClusterStateFile = { state: INITIAL_STATE, json: INITIAL_STATE }
   /** This server's certificate by its address. It is not stored. */
   ownPin: Readonly<Record<string, string>> = {}
+  /** By peer, the addresses for which it last reported a pending join line. It is not stored. */
+  readonly invitedByPeers = new Map<string, readonly string[]>()
+  /** True if another process runs as this member (duplicate-member.ts). It is not stored. */
+  isDuplicate = false
 
   constructor(paths: InstallPaths, disk = DISK) {
     this.disk = disk
@@ -102,8 +112,39 @@ export class ClusterState {
       : undefined
   }
 
+  /** True if this is the certificate of this server, or of a present or former peer. */
+  knowsCertificate(fingerprint: string): boolean {
+    return [...Object.values(this.ownPin), ...Object.values(this.state.pins)].includes(fingerprint)
+  }
+
   findMisplacement(self: string): Misplacement | undefined {
-    return findMisplacement(this.state, self)
+    return this.isDuplicate ? { server: self, member: self } : findMisplacement(this.state, self)
+  }
+
+  get invited(): Invitations {
+    return this.state.invited ?? {}
+  }
+
+  /** True if only the token of a join line, or an operator, can make this server trust `ip`. */
+  needsJoinLine(ip: string): boolean {
+    if (this.isMember(ip)) return false
+    return Object.hasOwn(this.invited, ip) || this.invitedByPeers.values().some((list) => list.includes(ip))
+  }
+
+  invite(invited: Invitations): void {
+    this.update({ ...this.state, invited: { ...this.invited, ...invited } })
+  }
+
+  dropInvitations(servers: readonly string[]): void {
+    this.update({ ...this.state, invited: this.filterInvitations((ip) => !servers.includes(ip)) })
+  }
+
+  /** Pins a certificate that an operator, or the token of a join line, has vouched for. */
+  trust(ip: string, fingerprint: string): void {
+    for (const [peer, list] of this.invitedByPeers)
+      if (list.includes(ip)) this.invitedByPeers.set(peer, list.toSpliced(list.indexOf(ip), 1))
+    const pins = { ...this.state.pins, [ip]: fingerprint }
+    this.update({ ...this.state, pins, invited: this.filterInvitations((other) => other !== ip) })
   }
 
   /** Drops all state, as on a new server. */
@@ -111,16 +152,23 @@ export class ClusterState {
     this.update(INITIAL_STATE)
   }
 
-  setDesired(desired: DesiredClusterConfig): void {
-    this.update({ ...this.state, desired: { ...desired, order: [...desired.order] } })
+  /** @param invited is saved with the list, so that no crash leaves those addresses open */
+  setDesired(desired: DesiredClusterConfig, invited: Invitations = {}): void {
+    // A line works only with the list that it was made for.
+    const isReplaced = !desired.formed && this.desired?.order.join() !== desired.order.join()
+    const kept = this.filterInvitations((ip) => !isReplaced || this.invited[ip]?.until === undefined)
+    const order = [...desired.order]
+    this.update({ ...this.state, desired: { ...desired, order }, invited: { ...kept, ...invited } })
   }
 
   get proposal(): ClusterChangeProposal | undefined {
     return this.state.proposal
   }
 
-  propose(proposal: ClusterChangeProposal): void {
-    this.update({ ...this.state, proposal: { ...proposal, order: [...proposal.order] } })
+  /** @param invited is saved with the proposal, and dropped with it */
+  propose(proposal: ClusterChangeProposal, invited: Invitations = {}): void {
+    const order = [...proposal.order]
+    this.update({ ...this.state, proposal: { ...proposal, order }, invited: { ...this.invited, ...invited } })
   }
 
   /** Marks the proposal as canceled. Throws if there is none with this ID. */
@@ -131,8 +179,8 @@ export class ClusterState {
   }
 
   dropProposal(): void {
-    const { proposal: _, ...rest } = this.state
-    this.update(rest)
+    const { proposal, ...rest } = this.state
+    this.update({ ...rest, invited: this.filterInvitations((ip) => !proposal?.order.includes(ip)) })
   }
 
   /**
@@ -171,8 +219,19 @@ export class ClusterState {
     return this.file.state
   }
 
-  private update(state: PersistedClusterState): void {
-    this.write(updateStateFile(this.file, state))
+  private isMember(ip: string, { desired } = this.state): boolean {
+    return desired?.formed === true && desired.order.includes(ip)
+  }
+
+  private filterInvitations(isKept: (ip: string) => boolean): Invitations {
+    return Object.fromEntries(Object.entries(this.invited).filter(([ip]) => isKept(ip)))
+  }
+
+  private update({ invited = {}, ...state }: PersistedClusterState): void {
+    // A member is known by its pin, and the expiry of a line for it must withdraw nothing.
+    const pending = Object.entries(invited).filter(([ip]) => !this.isMember(ip, state))
+    const next = pending.length > 0 ? { ...state, invited: Object.fromEntries(pending) } : state
+    this.write(updateStateFile(this.file, next))
   }
 
   private write(file: ClusterStateFile): void {

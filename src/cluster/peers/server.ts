@@ -30,6 +30,7 @@ import {
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
   MEMBERSHIPS_HEADER,
+  type MemberHealth,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   type peerRequestSchemas,
@@ -71,6 +72,7 @@ const PROPOSED_SERVER_PATHS: readonly string[] = Object.values<PeerRoute>(peerRo
 /** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
   report(): Promise<ServerReport>
+  readHealth(): Promise<MemberHealth>
   clusterKey(ip: string): SharedKeys
   vote(ip: string, epoch: number): boolean
   /** Makes the local Sentinel replace the master `ip`, in an epoch above `epoch`. */
@@ -139,6 +141,8 @@ export function createPeerServer(
       throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   }
   const authenticate = (raw: IncomingMessage, route: string) => {
+    if (route === peerRoutes.health.path && state.knowsCertificate(getPeerFingerprint(raw.socket) ?? ''))
+      return
     const ip = getSender({ raw })
     const source = getRemoteAddress(raw.socket)
     verifyPeerCertificate(state, ip, getPeerFingerprint(raw.socket), handlers.candidates, ip === source)
@@ -195,6 +199,7 @@ export function createPeerServer(
     })
   }
   serve(peerRoutes.report, async () => encodeServerReport(await handlers.report()))
+  serve(peerRoutes.health, () => handlers.readHealth())
   serve(peerRoutes.join, (_, { ip }) => handlers.clusterKey(ip))
   serve(peerRoutes.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
   serve(peerRoutes.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))

@@ -21,6 +21,11 @@ const schema = z.object({
   left: z.object({ clusterId: z.string(), generation: z.number(), order: serverOrderSchema }).optional(),
   /** Pinned certificate fingerprints of the peers, by address. */
   pins: z.record(z.string(), z.string()),
+  /**
+   * The addresses that join only by their join line, with its expiry in epoch milliseconds. An entry without
+   * one stands for a line that another server has issued.
+   */
+  invited: z.record(z.string(), z.object({ until: z.number().optional() })).optional(),
   /** The last epoch in which this server voted, and its candidate. */
   vote: z.object({ epoch: z.number(), to: z.string() }),
 })

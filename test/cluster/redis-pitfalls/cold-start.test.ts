@@ -30,10 +30,11 @@ test('a list that starts with an empty server is rejected while another server h
   await until('a single server accepts writes', () => rig.isMaster(a))
   const load = await rig.load({ kind: 'agent', count: 2 }, [a])
   const wrong = [b, a, c]
-  await rig.add('ts01', wrong)
+  await until('the agents have reported', async () => (await load.acknowledged()) > 0)
   await rig.add('ts02', wrong)
-  const { out, status } = await rig.add('ts03', wrong)
-  expect(out).toContain(`${a} holds data and ${b} is empty: put ${a} first in the list. Nothing was changed.`)
+  await rig.add('ts03', wrong)
+  const { out, status } = await rig.add('ts01', wrong)
+  expect(out).toMatch(new RegExp(`${a} is in use.* add server ${a} ${b} ${c}\\..* Nothing was changed`))
   expect(status).toBe(1)
   // Writes acknowledged during a check look lost, so retry: only a real loss persists.
   await until('nothing is lost', async () => (await load.check(rig.getServer(a))).lost === 0)

@@ -1,6 +1,8 @@
+import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -44,16 +46,32 @@ describe('formation', () => {
     }
   })
 
-  test('completes once the operator corrects mismatched server lists', async () => {
+  test('completes once the operator corrects a wrong order and mismatched server lists', async () => {
     await cluster.start()
-    const [a, b, c] = cluster.addresses
-    await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.waitUntilResponsive(name)))
-    await addServers('ts01')
-    const other = await addServers('ts02', [b!, a!, c!])
-    expect(other.out).toContain(`${a} has a different server list: ${a} ${b} ${c}.`)
+    const [a, b, c] = cluster.addresses as [string, string, string]
+    await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.waitUntilStandalone(name)))
+    const netq = (name: string, line: string) => cluster.netq(name, ...line.split(' '))
+    const expectRefusal = async (name: string, order: readonly string[], text: string) => {
+      const before = await showServers(name)
+      expect(await addServers(name, order)).toMatchObject({ status: 1, out: expect.stringContaining(text) })
+      expect(await showServers(name)).toEqual(before)
+    }
+    await cluster.getServer('ts01').ensureNetqd()
+    await startOneLinkNode(cluster, 'leaf01', join(cluster.folder, 'leaf01'), 'eth0', [a]).is('connected')
+    await expectRefusal('ts01', [b, a, c], `netq config ts add server ${a} ${b} ${c}`)
+    await addServers('ts02', [b, a, c])
+    await expectRefusal('ts01', [b, a, c], `${a} is in use`)
+    const other = await addServers('ts01')
+    expect(other.out).toContain(`${b} has a different server list: ${b} ${a} ${c}.`)
     expect(other.status).toBe(1)
+
+    const channel = 'add channel slack lab webhook https://127.0.0.1:1/hook'
+    expect(await netq('ts03', channel)).toMatchObject({ status: 0 })
+    await expectRefusal('ts03', [a, b, c], `${c} is in use: joining would discard its 1 channel`)
+    expect(await netq('ts01', channel)).toMatchObject({ status: 0 })
     await addServers('ts02')
     expect((await addServers('ts03')).out).toContain(`HA mode is on: ${a} is the master`)
+    await expect.poll(async () => (await netq('ts02', 'show agents')).out).toContain('leaf01')
   })
 
   test('rejects an invalid server list with a one-line error and changes nothing', async () => {

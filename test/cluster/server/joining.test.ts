@@ -102,3 +102,21 @@ test('a join line admits a reinstalled server once, at its address, for a short 
   await expectInCluster(startOwnAgent(server, 'ts03'))
   expect((await netq('ts01', 'show audit')).out).toMatch(/server join/)
 })
+
+test('a replacement with a join line needs its token, and is withdrawn when the line expires', async () => {
+  const server = cluster.getServer('ts03')
+  rmSync(server.paths.root, { recursive: true })
+  await server.start()
+  await cluster.waitUntilStandalone('ts03')
+  const order = cluster.addresses.slice(0, 3).join(' ')
+  const showPending = async () => JSON.parse((await netq('ts01', 'config ts show server json')).out).pending
+  await issueToken(`${order} expires 2s`)
+  await expect.poll(showPending).toEqual([])
+
+  const token = await issueToken(order)
+  const refused = await netq('ts03', `config ts add server ${order}`)
+  expect(refused).toMatchObject({ status: 1, out: expect.stringContaining('a join line is pending') })
+  expect(await showPending()).toHaveLength(1)
+  await present(token, { hostname: 'ts05', fingerprint: readFingerprint(server) })
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
+})

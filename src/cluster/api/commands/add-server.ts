@@ -7,7 +7,8 @@ import {
   getPendingServerList,
   getUnreachableReason,
 } from '../../control/decide/cluster-facts.ts'
-import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
+import { findListRefusal } from '../../control/decide/server-in-use.ts'
+import type { ClusterChangeProposal, PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 import {
   type ClusterPollResult,
   createDeadlineCheck,
@@ -58,6 +59,8 @@ const UNCONFIGURED_GRACE_MS = 1500
 export type ServerListChange =
   /** `self` is this server's address in the list. */
   | { readonly kind: 'formation'; readonly order: readonly string[]; readonly self: string }
+  /** The list was not saved. */
+  | { readonly kind: 'refusal'; readonly reason: ControllerReason }
   | { readonly kind: 'same'; readonly order: readonly string[] }
   | { readonly kind: 'plan'; readonly order: readonly string[] }
   | { readonly kind: 'change'; readonly request: ProposalRequest; readonly from: readonly string[] }
@@ -73,6 +76,12 @@ export async function applyServerList(
 ): Promise<number> {
   const progress = new ProgressReporter(output)
   const { emit } = progress
+  if (change.kind === 'refusal')
+    return emitFinalSteps(
+      emit,
+      EXIT_STATUS.negative,
+      progressSteps.create('unformable', { reason: change.reason }),
+    )
   if (change.kind === 'formation') return trackFormation(deps, change.order, progress)
   const { reports, peers } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
@@ -211,11 +220,16 @@ async function trackFormation(
   return EXIT_STATUS.indeterminate
 }
 
-/** True if a peer gave no response to this poll, not even a refusal. */
+/** True if the peer refuses this server for want of its token. */
+const wantsToken = (probe: PeerPollResult) =>
+  'unreachable' in probe && probe.stranger === true && probe.unreachable.code === 'needs-join-line'
+
+/** True if a peer gave no response to this poll, or may not have learned yet that a token was presented. */
 const hasSlowPeer = ({ peers }: ClusterPollResult) =>
   [...peers.values()].some(
     (probe) =>
-      'unreachable' in probe && (probe.isStale || ['no-answer', 'hung-up'].includes(probe.unreachable.code)),
+      'unreachable' in probe &&
+      (probe.isStale || wantsToken(probe) || ['no-answer', 'hung-up'].includes(probe.unreachable.code)),
   )
 
 /** Reports the state of a forming cluster. Returns the exit status if the command is finished. */
@@ -227,6 +241,11 @@ function reportFormation(
   isRotationOver: (poll: ClusterPollResult) => boolean,
 ): number | undefined {
   const { reports } = poll
+  const refusal = state.desired?.formed ? undefined : findListRefusal(order, poll.mine, reports)
+  if (refusal) {
+    state.leave()
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: refusal }))
+  }
   const missing = order.filter(
     (ip) =>
       ip !== self &&
@@ -243,7 +262,7 @@ function reportFormation(
     return EXIT_STATUS.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
-  if (first?.code === 'data-elsewhere' || first?.code === 'engine-incompatible')
+  if (first?.code === 'engine-incompatible')
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: first }))
   if (first?.code === 'engine-too-old') {
     emit(progressSteps.create('cluster-incomplete', { reason: first }))
@@ -284,7 +303,7 @@ function reportUntrustedPeers(peers: ClusterPollResult['peers'], emit: EmitProgr
   for (const [server, probe] of peers) {
     if (
       !('unreachable' in probe) ||
-      (probe.unreachable.code !== 'other-certificate' && !isMemberIdentity(probe))
+      (probe.unreachable.code !== 'other-certificate' && !isMemberIdentity(probe) && !wantsToken(probe))
     )
       continue
     emit(progressSteps.create('not-believed', { server, why: probe.unreachable }))

@@ -1,9 +1,6 @@
-import { hash } from 'node:crypto'
-import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { findDeclaration } from '../../../base/http/serve-route.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { readIfRegularFile } from '../../../base/platform/files.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { siteSetting } from '../../../settings/sites/schema.ts'
@@ -12,6 +9,7 @@ import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readAuditState } from '../../../store/read/audit-log.ts'
 import { holdsDrill } from '../../../store/settings/drill.ts'
 import type { RestoreMode } from '../../definitions/restore-staging.ts'
+import { listChannelIds, readMonitored } from '../../redis/store-use.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
 
@@ -53,26 +51,17 @@ export async function requireDrillState(deps: DrillDeps, mode: RestoreMode): Pro
 /** Lists the signs that this server is in use. */
 async function listUses({ state, paths }: DrillDeps, store: StoreHandle): Promise<string[]> {
   const { redis, keys } = store
-  const nodes = await listOtherNodes(store, paths)
-  const notifier = JSON.parse((await redis.hget(keys.settings, 'text')) || '{}') as {
-    'notifier-integrations'?: unknown[]
-    'netq-notifier'?: { syslog_server?: unknown }
-  }
+  const { hosts, devices } = await readMonitored(store, paths)
+  const settings = await redis.hget(keys.settings, 'text')
+  const notifier = JSON.parse(settings || '{}') as { 'netq-notifier'?: { syslog_server?: unknown } }
   const uses = {
     'a server list': state.desired,
-    [`nodes (${formatShortList(nodes)})`]: nodes.length,
-    'polled devices': await redis.exists(keys.devices),
-    'notification channels': notifier['notifier-integrations']?.length,
+    [`nodes (${formatShortList(hosts)})`]: hosts.length,
+    'polled devices': devices.length,
+    'notification channels': listChannelIds(settings).length,
     'a syslog server': notifier['netq-notifier']?.syslog_server ?? (await readAuditState(store)).syslog,
     sites: await redis.exists(keys.control(siteSetting.key)),
     'single sign-on': await redis.exists(keys.control(ssoSetting.key)),
   }
   return Object.entries(uses).flatMap(([use, isPresent]) => (isPresent ? use : []))
-}
-
-/** Lists the nodes except this server, whose own agent reports to it once it is installed. */
-async function listOtherNodes({ redis, keys }: StoreHandle, paths: InstallPaths): Promise<string[]> {
-  const [hosts, owners] = await Promise.all([redis.smembers(keys.hosts), redis.hgetall(keys.owners)])
-  const ownDigest = hash('sha1', readIfRegularFile(paths.agentSecret)?.trim() ?? '')
-  return hosts.filter((host) => owners[host] !== ownDigest && host !== hostname().toLowerCase()).sort()
 }

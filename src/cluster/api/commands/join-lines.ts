@@ -7,6 +7,7 @@ import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { normalizeServerAddress } from '../../../base/text/net/ip.ts'
 import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
 import { JOIN_SCRIPT } from '../../definitions/server-join.ts'
+import { toInvitations } from '../../peers/cluster-state.ts'
 import { JoinTokenFile } from '../../peers/join-tokens.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
@@ -43,7 +44,8 @@ export function enterListWithLines(
       const added = order.find((ip) => !change.from.includes(ip))
       // `add server` would wait a minute for a machine that is not installed yet.
       if (added !== undefined && !(await hasServerList(deps, added, order))) {
-        const proposed = await proposeChange(deps, change.request, isConnected)
+        const invited = toInvitations([added], Date.now() + forMs)
+        const proposed = await proposeChange(deps, change.request, isConnected, invited)
         if ('blocker' in proposed)
           return emitFinalSteps(
             emit,
@@ -78,7 +80,8 @@ export async function prepareSingleLine(
   if (!order) throw new ApiError(apiErrors.create('join-not-listed', { server }))
   if (server === deps.self || (await hasServerList(deps, server, order)))
     throw new ApiError(apiErrors.create('join-not-needed', { server }))
-  if (server === order[0]) throw new ApiError(apiErrors.create('join-as-first', { server }))
+  if (server === order[0] && !deps.state.desired?.formed)
+    throw new ApiError(apiErrors.create('join-as-first', { server }))
   const script = findServedScript(deps.paths, JOIN_SCRIPT)
   if (!script) throw new ApiError(apiErrors.create('no-downloads'))
   return async (emit, isConnected) => {
@@ -95,8 +98,9 @@ async function hasServerList(
   const probe = await peers?.probe(server)
   if (!probe || !('report' in probe)) return false
   const { desired, fingerprint } = probe.report
-  // A reinstalled server is not trusted, whatever list it has.
-  return desired?.order.join() === order.join() && (state.pin(server) ?? fingerprint) === fingerprint
+  // An unknown or reinstalled server is not trusted, whatever list it has.
+  const isTrusted = state.pin(server) === fingerprint && !state.needsJoinLine(server)
+  return isTrusted && desired?.order.join() === order.join()
 }
 
 interface Invitation {
@@ -107,7 +111,7 @@ interface Invitation {
 }
 
 function emitLines(
-  { paths, self }: JoinLineDeps,
+  { paths, self, state, controller }: JoinLineDeps,
   { script, servers, order, forMs }: Invitation,
   emit: EmitProgress,
   isConnected: ClientConnectedCheck,
@@ -117,6 +121,8 @@ function emitLines(
   if (!isConnected()) return
   const tokens = new JoinTokenFile(paths.joinTokens)
   const until = Date.now() + forMs
+  state.invite(toInvitations(servers, until))
+  controller.wakeUp()
   emit(progressSteps.create('join-lines-made', { servers, until: formatIsoSeconds(until) }))
   for (const server of servers) {
     const line = formatPastedLine(script, self, tokens.issue(server, order, until), server)

@@ -11,6 +11,7 @@ import { isDefaultHostname, normalizeHostname } from '../../../base/text/net/hos
 import { joinPinsRoute, joinTokenRoute } from '../../definitions/routes.ts'
 import { parseServerHosts } from '../../definitions/server-host.ts'
 import type { JoinGrant } from '../../definitions/server-join.ts'
+import { toInvitations } from '../../peers/cluster-state.ts'
 import { type JoinRight, JoinTokenFile } from '../../peers/join-tokens.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
@@ -46,14 +47,15 @@ export function registerJoinRoutes(server: FastifyInstance, deps: JoinDeps): voi
       })
     }
     const findPin = (ip: string) =>
-      ip === self ? state.ownPin[ip] : ip === address ? undefined : state.pin(ip)
+      ip === self ? state.ownPin[ip] : ip === address || state.needsJoinLine(ip) ? undefined : state.pin(ip)
     return { servers: order.map((ip) => ({ address: ip, fingerprint: findPin(ip) })) }
   })
   // Before the new server has a list, so that it never trusts the cluster on first use.
   serveRoute(server, joinPinsRoute, async ({ input }) => {
-    const { pins } = input
+    const { pins, invited } = input
     if (state.desired?.formed) throw new ApiError(apiErrors.create('join-not-needed', { server: self }))
-    for (const { server: ip, fingerprint } of pins) state.setPin(ip, fingerprint)
+    for (const { server: ip, fingerprint } of pins) state.trust(ip, fingerprint)
+    state.invite(toInvitations(invited))
     return {}
   })
 }

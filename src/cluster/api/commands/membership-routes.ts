@@ -1,8 +1,10 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { validateServerList } from '../../../base/config/server-list-validation.ts'
+import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import type { Logger } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
+import { findListRefusal } from '../../control/decide/server-in-use.ts'
 import {
   addServersRoute,
   cancelChangesRoute,
@@ -14,8 +16,15 @@ import {
   stepDownRoute,
   trustServerRoute,
 } from '../../definitions/routes.ts'
-import { MAX_JOIN_LINE_MS } from '../../definitions/server-join.ts'
+import { JOIN_SCRIPT, MAX_JOIN_LINE_MS } from '../../definitions/server-join.ts'
+import type { PeerPollResult } from '../../definitions/server-report.ts'
+import { PeerClient } from '../../peers/client.ts'
+import { toInvitations } from '../../peers/cluster-state.ts'
+import { loadOrCreateTlsIdentity } from '../../pki/identity.ts'
+import { countMonitored } from '../../redis/store-use.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
+import { openLocalStore } from '../core/forward-to-master.ts'
+import { findServedScript } from '../core/pasted-line.ts'
 import { isConfirmed, serveCommand } from '../core/stream-steps.ts'
 import { applyServerList, type ServerListChange, waitForPendingLeave } from './add-server.ts'
 import { cancelPendingChanges } from './cancel-changes.ts'
@@ -50,7 +59,8 @@ export function registerMembershipRoutes(server: FastifyInstance, deps: Membersh
   serveCommand(server, log, joinLineRoute, async ({ input: { addresses, forMs } }, reply) => {
     if (forMs > MAX_JOIN_LINE_MS) throw new ApiError(apiErrors.create('join-line-too-long'))
     if (addresses.length === 1) return prepareSingleLine(deps, addresses[0]!, forMs)
-    return enterListWithLines(deps, await enterServerList(deps, { addresses }, reply), forMs)
+    const linesUntil = findServedScript(deps.paths, JOIN_SCRIPT) && Date.now() + forMs
+    return enterListWithLines(deps, await enterServerList(deps, { addresses, linesUntil }, reply), forMs)
   })
   serveCommand(server, log, trustServerRoute, ({ input }) => {
     const target = parseTrustRequest(deps, input)
@@ -83,6 +93,8 @@ interface ServerListRequest {
   /** As typed. */
   readonly addresses: readonly string[]
   readonly dryRun?: boolean
+  /** The expiry of the join lines that the new servers will get, if any. */
+  readonly linesUntil?: number | undefined
 }
 
 /** Accepts a server list. If it gives this server another address, cts-auth restarts and the CLI retries. */
@@ -92,7 +104,7 @@ async function enterServerList(
   reply: FastifyReply,
 ): Promise<ServerListChange> {
   await waitForPendingLeave(deps)
-  const change = acceptServerList(deps, request)
+  const change = await acceptServerList(deps, request)
   if (change.kind === 'formation' && change.self !== deps.address) {
     const reason = `this server is changing its address to ${change.self}`
     reply.raw.once('close', () => deps.restart(reason))
@@ -102,10 +114,8 @@ async function enterServerList(
 }
 
 /** Validates a server list and, if no cluster is formed yet, saves it. If it throws, nothing was changed. */
-function acceptServerList(
-  { address, ownAddresses, state, controller }: MembershipDeps,
-  request: ServerListRequest,
-): ServerListChange {
+async function acceptServerList(deps: MembershipDeps, request: ServerListRequest): Promise<ServerListChange> {
+  const { address, ownAddresses, state, controller } = deps
   const valid = validateServerList(request.addresses)
   if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
   const order = valid.addresses
@@ -115,8 +125,15 @@ function acceptServerList(
   if (localAddress === undefined)
     throw new ApiError(apiErrors.create('not-this-server', { order, own: localAddresses }))
   if (!desired?.formed) {
+    const reason = await findRefusalBeforeSaving(deps, order, localAddress)
+    // An earlier list may have taken effect meanwhile.
+    if (state.desired?.formed) return acceptServerList(deps, request)
+    if (reason) return { kind: 'refusal', reason }
     if (request.dryRun) return { kind: 'plan', order }
-    state.setDesired({ order, clusterId: '', generation: 0, formed: false })
+    const isInviting = request.linesUntil !== undefined && order[0] === localAddress
+    const unknown = isInviting ? order.slice(1).filter((ip) => state.pin(ip) === undefined) : []
+    const invited = toInvitations(unknown, request.linesUntil)
+    state.setDesired({ order, clusterId: '', generation: 0, formed: false }, invited)
     controller.wakeUp()
     return { kind: 'formation', order, self: localAddress }
   }
@@ -127,4 +144,36 @@ function acceptServerList(
     throw new ApiError(apiErrors.create('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }
   return { kind: 'change', request: { order, base: desired.generation }, from: desired.order }
+}
+
+/** Returns why the list would cost a server its store, as far as the others already respond to this one. */
+async function findRefusalBeforeSaving(
+  deps: MembershipDeps,
+  order: readonly string[],
+  self: string,
+): Promise<ControllerReason | undefined> {
+  const others = order.filter((ip) => ip !== self)
+  const [report, probes, monitored] = await Promise.all([
+    deps.controller.report(),
+    probeAs(deps, self, others),
+    // The control loop does not let this server join until it has read the store.
+    openLocalStore(deps)
+      .then((store) => countMonitored(store, deps.paths))
+      .catch(() => undefined),
+  ])
+  const { redis } = report
+  const mine = { ...report, ip: self, ...(redis && monitored && { redis: { ...redis, monitored } }) }
+  const peers = probes.flatMap((probe) => ('report' in probe ? probe.report : []))
+  return findListRefusal(order, mine, [mine, ...peers])
+}
+
+/** Probes the servers as `self`. A standalone server has no client for that address until it has restarted. */
+async function probeAs(
+  { address, peers, paths, state }: MembershipDeps,
+  self: string,
+  servers: readonly string[],
+): Promise<PeerPollResult[]> {
+  if (peers && address === self) return Promise.all(servers.map((ip) => peers.probe(ip)))
+  const client = new PeerClient(loadOrCreateTlsIdentity(paths), state, self, () => [])
+  return Promise.all(servers.map((ip) => client.probe(ip))).finally(() => client.close())
 }

@@ -3,7 +3,9 @@ import { type ChangeBlocker, changeBlockers } from '../../../base/messages/chang
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
 import { findMasterReport, getUnreachableReason, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { listSaferMasters, toEngineConflict } from '../../control/decide/engine-preference.ts'
+import { findJoinRefusal } from '../../control/decide/server-in-use.ts'
 import type { ClusterChangeProposal, PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
+import type { Invitations } from '../../peers/cluster-state.ts'
 import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending-changes.ts'
@@ -27,14 +29,26 @@ export async function dryRunServerList(
   const probes = await Promise.all(
     others.map(async (ip) => (members.includes(ip) ? poll.peers.get(ip) : deps.peers?.probe(ip))),
   )
+  const refusals = probes.flatMap((probe) => findServerInUse(probe, poll.reports) ?? [])
+  for (const why of refusals) emit(progressSteps.create('obstacle', { why }))
   const results = others.map((ip, i) => checkServerReadiness(ip, probes[i], order, members.includes(ip)))
   for (const { step } of results) emit(step)
-  return blocker === undefined && results.every(({ ready }) => ready)
+  return blocker === undefined && refusals.length === 0 && results.every(({ ready }) => ready)
 }
 
 /** True if the server has the identity of a member, so that it cannot join. */
 export const isMemberIdentity = (probe: PeerPollResult | undefined): boolean =>
   probe !== undefined && 'unreachable' in probe && probe.unreachable.code === 'member-identity'
+
+/** Finds out whether the server would have to give up a store that is in use, to join the members. */
+function findServerInUse(
+  probe: PeerPollResult | undefined,
+  reports: readonly ServerReport[],
+): ChangeBlocker | undefined {
+  const members = reports.filter(({ desired }) => desired?.formed)
+  const reason = probe && 'report' in probe && members.length > 0 && findJoinRefusal(probe.report, members)
+  return reason ? changeBlockers.create('in-use', { reason }) : undefined
+}
 
 /** Checks that a server is reachable and, if it is new, already configured with the list. */
 function checkServerReadiness(
@@ -76,12 +90,14 @@ interface AcceptedProposal {
 /**
  * Proposes a change to this server's cluster once nothing blocks it. The proposal survives crashes, and is
  * pursued until it is applied, superseded or canceled.
+ * @param invited the new server, if it must join by a join line
  * @returns the proposal, or the blocker, in which case nothing was changed
  */
 export async function proposeChange(
   deps: AdminCommandDeps,
   request: ProposalRequest,
   isClientConnected: ClientConnectedCheck,
+  invited: Invitations = {},
 ): Promise<AcceptedProposal | { readonly blocker: ChangeBlocker }> {
   const { self, controller, state } = deps
   const added = request.order.find((ip) => !state.desired?.order.includes(ip))
@@ -93,7 +109,9 @@ export async function proposeChange(
   for await (const poll of pollClusterFor(deps, BLOCKER_TIMEOUT_MS)) {
     reports = poll.reports
     const conflict =
-      findConflictingChange(request.order, reports) ?? findEngineBlocker(request.order, reports)
+      findConflictingChange(request.order, reports) ??
+      findEngineBlocker(request.order, reports) ??
+      findServerInUse(probe, reports)
     if (conflict !== undefined) return { blocker: conflict }
     blocker = findChangeBlocker(request.order, poll)
     if (blocker === undefined) break
@@ -109,7 +127,7 @@ export async function proposeChange(
   )
     return { proposal: previous, reports }
   const proposal = { id: `${self}-${randomUUID()}`, ...request, at: Date.now() }
-  state.propose(proposal)
+  state.propose(proposal, invited)
   controller.wakeUp()
   return { proposal, reports }
 }

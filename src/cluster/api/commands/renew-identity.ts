@@ -5,15 +5,15 @@ import { serveRoute } from '../../../base/http/serve-route.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
+import { unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
 import { replaceFile } from '../../../base/platform/files.ts'
 import type { Logger } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { ClusterKeyStore } from '../../control/act/cluster-key-store.ts'
 import { quorumSize } from '../../control/decide/cluster-facts.ts'
-import { healthProbeRoute } from '../../definitions/health-routes.ts'
 import { renewIdentityRoute } from '../../definitions/routes.ts'
-import { type MemberSurveyDeps, probeMember, surveyMembers } from '../../peers/member-survey.ts'
+import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
 import { streamSteps } from '../core/stream-steps.ts'
 
@@ -50,6 +50,11 @@ async function renewIdentity(
   emit: EmitProgress,
 ): Promise<number> {
   const { self, state, paths, keys, log } = deps
+  // With the original's address, the new server's agent and Sentinel would still connect to the original.
+  if (state.isDuplicate) {
+    const why = unreachableReasons.create('member-identity', { server: self, member: self })
+    throw new ApiError(apiErrors.create('server-misplaced', { why }))
+  }
   const isMisplaced = state.findMisplacement(self) !== undefined
   if (state.desired?.formed && !isMisplaced) throw new ApiError(apiErrors.create('identity-in-use'))
   const original = isMisplaced ? await requireOtherCopies(deps) : undefined
@@ -75,8 +80,8 @@ async function renewIdentity(
  * @returns the address of the original, if this server is a clone of a running one
  */
 async function requireOtherCopies(deps: MemberSurveyDeps): Promise<string | undefined> {
-  const { running, absent, original, acceptsWrites } = await surveyMembers(deps)
+  const { running, absent, original, hasOriginalLoaded, acceptsWrites } = await surveyMembers(deps)
   if (acceptsWrites && running.length >= quorumSize(deps.state.requireMember().order.length)) return original
-  if (original !== undefined && (await probeMember(original, healthProbeRoute))) return original
+  if (hasOriginalLoaded) return original
   throw new ApiError(apiErrors.create('data-still-needed', { absent }))
 }

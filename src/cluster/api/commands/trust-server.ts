@@ -65,12 +65,10 @@ export async function trustServer(
     emit(progressSteps.create('not-believed', { server, why }))
     return EXIT_STATUS.negative
   }
-  if (state.pin(server) === presented) emit(progressSteps.create('certificate-known', { server }))
-  else {
-    state.setPin(server, presented)
-    controller.wakeUp()
-    emit(progressSteps.create('certificate-believed', { server }))
-  }
+  const isKnown = state.pin(server) === presented
+  state.trust(server, presented)
+  controller.wakeUp()
+  emit(progressSteps.create(isKnown ? 'certificate-known' : 'certificate-believed', { server }))
   // Do this even if the pin was already known here: a member may have been down last time.
   const members = state.desired?.formed ? state.desired.order : []
   const others = members.filter((ip) => ip !== self && ip !== server)

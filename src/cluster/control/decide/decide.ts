@@ -44,6 +44,7 @@ import {
   isReadyForSentinel,
   toStartSentinelAction,
 } from './sentinel-restarts.ts'
+import { findFormationRefusal, findJoinObstacle, findUnreadStore } from './server-in-use.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
@@ -113,21 +114,24 @@ function decideStandalone(view: ControlDecisionInput): ControlDecision {
 
 function decideFormation(view: ControlDecisionInput, order: readonly string[]): ControlDecision {
   const { mine, self } = view
-  const formedPeer = [...collectReports(view).values()].find(
+  const reports = collectReports(view)
+  const members = [...reports.values()].filter(
     (r) =>
       r.ip !== self &&
       r.desired?.formed &&
       r.desired.order.join(' ') === order.join(' ') &&
       r.desired.clusterId !== mine.left?.clusterId,
   )
-  const hasOwnData =
-    (mine.redis?.applied ?? 0) > 0 && mine.redis?.clusterId !== formedPeer?.desired?.clusterId
-  if (formedPeer && hasOwnData && order[0] === self)
-    return noAction('own-data', { server: formedPeer.ip, self })
-  // This includes a first server that lost its disk: the cluster still exists, so it must not form another.
-  if (formedPeer)
-    return toDecision({ do: 'join', member: formedPeer.ip }, 'joining', { server: formedPeer.ip })
   const base = decideStandalone(view)
+  // This includes a first server that lost its disk: the cluster still exists, so it must not form another.
+  if (members[0]) {
+    const obstacle = findJoinObstacle(mine, members)
+    if (!obstacle)
+      return toDecision({ do: 'join', member: members[0].ip }, 'joining', { server: members[0].ip })
+    return mine.redis?.monitored && ['heartbeat', 'nothing'].includes(base.action.do)
+      ? { ...base, reason: obstacle }
+      : base
+  }
   if (base.action.do !== 'heartbeat' || !mine.redis) return base
   // Until all three servers are ready, keep running standalone and report what is missing.
   const wait = (reason: ControllerReason): ControlDecision => ({ ...base, reason })
@@ -140,16 +144,15 @@ function decideFormation(view: ControlDecisionInput, order: readonly string[]): 
     if (peerList.join(' ') !== order.join(' '))
       return wait(toReason('other-list', { server: ip, theirs: peerList, ours: order }))
   }
-  const reports = collectReports(view)
+  const refusal = findFormationRefusal(order, [...reports.values()])
+  if (refusal) return wait(refusal)
   if (order[0] === self) {
-    const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
-    if (holder && mine.redis.applied === 0)
-      return wait(toReason('data-elsewhere', { server: holder.ip, self }))
     const [outdated] = listOutdatedServers(reports.values())
     if (outdated) return wait(toReason('release-too-old', { server: outdated }))
     const [incompatible] = listIncompatibleReplicas(mine, reports.values())
     if (incompatible) return wait(toReason('engine-incompatible', toEngineConflict(incompatible, mine)))
-    return toDecision({ do: 'form' }, 'forming')
+    const [unread] = order.slice(1).flatMap((ip) => findUnreadStore(reports.get(ip)!, [mine]) ?? [])
+    return unread ? wait(unread) : toDecision({ do: 'form' }, 'forming')
   }
   return wait(toReason('waiting-for-first', { server: order[0]! }))
 }

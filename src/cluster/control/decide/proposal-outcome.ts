@@ -5,6 +5,7 @@ import type {
   ServerReport,
 } from '../../definitions/server-report.ts'
 import { isRestoreDurable } from './restore.ts'
+import { findJoinObstacle } from './server-in-use.ts'
 
 /** Long, because a proposal may wait for an operator to configure the new server. */
 const PROPOSAL_TIMEOUT_MS = 3600 * 1000
@@ -17,7 +18,7 @@ export function listProposedServers(reports: readonly ServerReport[]): string[] 
   return reports.flatMap(({ desired, proposal }) => (desired?.formed ? (proposal?.order ?? []) : []))
 }
 
-/** Returns the servers outside the local list that have been given a list that a member proposes. */
+/** Returns the servers outside the local list that have a list that a member proposes, and may join. */
 export function listJoiningServers(
   reports: readonly ServerReport[],
   localOrder: readonly string[] | undefined,
@@ -25,10 +26,12 @@ export function listJoiningServers(
   const proposedLists = reports.flatMap(({ desired, proposal }) =>
     desired?.formed && proposal ? [proposal.order.join()] : [],
   )
+  const members = reports.filter(({ ip, desired }) => desired?.formed && localOrder?.includes(ip))
   return reports
     .filter(
       ({ ip, desired }) => !localOrder?.includes(ip) && proposedLists.includes(desired?.order.join() ?? ''),
     )
+    .filter((joiner) => joiner.desired?.formed || !findJoinObstacle(joiner, members))
     .map(({ ip }) => ip)
 }
 

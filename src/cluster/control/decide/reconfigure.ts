@@ -21,6 +21,7 @@ import {
   decidePreRestoreCopy,
   decideRestore,
 } from './restore.ts'
+import { findJoinObstacle } from './server-in-use.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
@@ -228,6 +229,9 @@ function findJoinBlocker(
   const first = members.get(proposal.order[0]!)
   if (observation && 'report' in observation && isSyncIncompatible(observation.report, first))
     return toReason('engine-too-old', toEngineConflict(observation.report, first!))
+  const joiner = observation && 'report' in observation ? observation.report : undefined
+  const obstacle = joiner?.desired?.formed === false && findJoinObstacle(joiner, [...members.values()])
+  if (obstacle) return obstacle
   if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
   if (!observation || 'unreachable' in observation)
     return toReason('waiting-for-server', { server: joining, why: getUnreachableReason(observation) })

@@ -15,6 +15,7 @@ import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.t
 import { isDefaultUserDisabled } from '../../redis/default-user.ts'
 import { readStoreEngine } from '../../redis/engine.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
+import { listChannelIds } from '../../redis/store-use.ts'
 
 /** Less than one batch fits. */
 const FULL_DISK_FREE_BYTES = 2 ** 20
@@ -101,13 +102,15 @@ async function readRedisReport(
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'masteruser')
   pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
+  pipeline.hget(keys.settings, 'text')
   const [results, engine] = await Promise.all([pipeline.exec(), readStoreEngine(redis)])
   const replies = (results ?? []).map(([error, value]) => {
     // While loading its data, Redis responds to INFO and rejects other commands.
     if (error && !error.message.startsWith('LOADING')) throw error
     return error ? undefined : value
   })
-  const [info, config, cluster, applied] = replies
+  const [info, config, cluster, applied, notifierSettings] = replies
+  const channels = listChannelIds(notifierSettings as string | null | undefined)
   const fields = new RedisInfo(info)
   onReply(fields)
   const master = fields.text('role') === 'master'
@@ -165,6 +168,7 @@ async function readRedisReport(
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(isUnmigrated(format) ? { isUnmigrated: true } : {}),
     ...(certificates ? { certificates } : {}),
+    ...(channels.length > 0 ? { channels } : {}),
     ...FIXED_MODES,
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }

@@ -7,6 +7,7 @@ import { replaceFile } from '../../../../src/base/platform/files.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { prepareSingleLine } from '../../../../src/cluster/api/commands/join-lines.ts'
 import { JOIN_SCRIPT } from '../../../../src/cluster/definitions/server-join.ts'
+import { ClusterState } from '../../../../src/cluster/peers/cluster-state.ts'
 import { JoinTokenFile } from '../../../../src/cluster/peers/join-tokens.ts'
 import { VERSION } from '../../../../src/version.ts'
 import { createSelfSigned } from '../../../support/notifier/certificate.ts'
@@ -16,11 +17,18 @@ test('a request that its client has abandoned does not replace the printed line'
   onTestFinished(() => rmSync(paths.root, { recursive: true }))
   replaceFile(join(paths.downloads, JOIN_SCRIPT), `#!/bin/sh\nVERSION=${VERSION}\n`)
   replaceFile(paths.generatedCertificate, String(createSelfSigned().cert))
+  const state = new ClusterState(paths)
+  state.setDesired({
+    order: ['10.0.0.5', '10.0.0.6', '10.0.0.7'],
+    clusterId: '',
+    generation: 0,
+    formed: false,
+  })
   const fakeDeps = {
     paths,
     self: '10.0.0.5',
-    state: { desired: { order: ['10.0.0.5', '10.0.0.6', '10.0.0.7'] } },
-    controller: { report: async () => ({ ip: '10.0.0.5' }), pollPeers: async () => new Map() },
+    state,
+    controller: { report: async () => ({ ip: '10.0.0.5' }), pollPeers: async () => new Map(), wakeUp() {} },
   }
   const run = await prepareSingleLine(fakeDeps as never, '10.0.0.6', 60_000)
   const printed: string[] = []
@@ -31,4 +39,5 @@ test('a request that its client has abandoned does not replace the printed line'
     )
   const [token = ''] = /join_\S+/.exec(printed.join('\n')) ?? []
   expect(new JoinTokenFile(paths.joinTokens).find(token)).toMatchObject({ address: '10.0.0.6' })
+  expect(state.needsJoinLine('10.0.0.6')).toBe(true)
 })

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fastify } from 'fastify'
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { isOnMisplacedServer } from '../../../../src/agent/identity/misplaced-server.ts'
 import { loadLocalServer } from '../../../../src/app/cts-auth/local-server.ts'
 import { createSystemdNotifier } from '../../../../src/base/platform/daemon/sd-notify.ts'
@@ -14,9 +14,13 @@ import type { Logger } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { HEALTH_PORT } from '../../../../src/base/protocol/local-api.ts'
 import { registerRenewIdentityRoute } from '../../../../src/cluster/api/commands/renew-identity.ts'
+import { type MemberHealth, PEER_PORT } from '../../../../src/cluster/definitions/peer.ts'
 import { renewIdentityRoute } from '../../../../src/cluster/definitions/routes.ts'
 import { AddressChangeDetector } from '../../../../src/cluster/peers/address-change.ts'
+import { PeerClient } from '../../../../src/cluster/peers/client.ts'
 import { ClusterState } from '../../../../src/cluster/peers/cluster-state.ts'
+import { createPeerServer } from '../../../../src/cluster/peers/server.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
 const order = freshAddresses()
@@ -24,6 +28,16 @@ const [a, b, member] = order as [string, string, string]
 /** No machine has this address. The tests only try to bind it. */
 const MISSING = '192.0.2.5'
 const log: Logger = { debug() {}, info() {}, warning() {}, error() {} }
+const LOADED = { isLoaded: true, acceptsWrites: false }
+const directory = mkdtempSync(join(tmpdir(), 'identities-'))
+const createIdentity = (name: string) => loadOrCreateTlsIdentity(resolvePaths(join(directory, name)))
+const identities = {
+  a: createIdentity('a'),
+  b: createIdentity('b'),
+  own: createIdentity('own'),
+  other: createIdentity('other'),
+}
+afterAll(() => rmSync(directory, { recursive: true }))
 let paths: InstallPaths
 let state: ClusterState
 
@@ -31,10 +45,43 @@ beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'misplaced-')))
   state = new ClusterState(paths)
   state.setDesired({ clusterId: 'a'.repeat(32), generation: 1, formed: true, order })
-  state.setPin(a, 'a')
-  state.setPin(b, 'b')
+  state.setPin(a, identities.a.fingerprint)
+  state.setPin(b, identities.b.fingerprint)
+  cpSync(join(directory, 'own'), paths.root, { recursive: true })
   return () => rmSync(paths.root, { recursive: true, force: true })
 })
+
+/** Runs the peer API of a server that has pinned this one's certificate for `member`. */
+async function serveMember(ip: string, identity: ServerTlsIdentity, health: MemberHealth): Promise<void> {
+  const theirs = new ClusterState(resolvePaths(join(paths.root, ip)))
+  theirs.setDesired(state.desired!)
+  theirs.setPin(member, identities.own.fingerprint)
+  const handlers = { readHealth: async () => health, candidates: () => [], log }
+  const server = createPeerServer(identity, theirs, handlers as never)
+  await server.listen({ host: ip, port: PEER_PORT })
+  onTestFinished(() => server.close())
+}
+
+function connect(identity: ServerTlsIdentity): PeerClient {
+  const client = new PeerClient(identity, state, '127.0.0.1', () => [])
+  onTestFinished(() => client.close())
+  return client
+}
+
+async function renew(self = '127.0.0.1') {
+  const api = fastify()
+  registerRenewIdentityRoute(api, {
+    ...{ self, state, paths, log, identity: identities.own, peers: connect(identities.own) },
+    keys: { replace() {} },
+    restart() {},
+  })
+  const payload = { yes: true, json: true }
+  const { body } = await api.inject({ method: 'POST', url: renewIdentityRoute.path, payload })
+  return {
+    code: /data-still-needed|identity-renewed|server-misplaced/.exec(body)?.[0],
+    isKept: existsSync(paths.identityKey),
+  }
+}
 
 describe('behind NAT', () => {
   test.each([
@@ -74,43 +121,90 @@ describe('a running member', () => {
   })
 })
 
+describe('with the announced address of its original', () => {
+  async function start() {
+    const shutdownHooks = new ShutdownHooks()
+    onTestFinished(() => shutdownHooks.runAll(log))
+    const deps = { paths, log, shutdownHooks, systemd: createSystemdNotifier({}), restart() {} }
+    const server = await loadLocalServer({ ...deps, configuredAddress: member, bindAddress: '0.0.0.0' })
+    return server.state.findMisplacement(server.self)
+  }
+
+  test('a server is a clone if another process answers there with its certificate', async () => {
+    await serveMember(member, identities.own, LOADED)
+    expect(await start()).toEqual({ server: member, member })
+  })
+
+  test('a server is not a clone if nothing answers there', async () => {
+    expect(await start()).toBeUndefined()
+  })
+
+  test('a server is not a clone if another server answers there', async () => {
+    await serveMember(member, identities.other, LOADED)
+    expect(await start()).toBeUndefined()
+  })
+
+  test('a clone gets no new identity', async () => {
+    state.isDuplicate = true
+    expect(await renew(member)).toEqual({ code: 'server-misplaced', isKept: true })
+  })
+})
+
 describe('renew identity', () => {
-  /** Runs the command against fake members. @param passing the probe that each one passes, if any */
-  async function renew(certificates: Record<string, string>, passing: Record<string, string>) {
+  type Members = readonly (readonly [ip: string, identity: keyof typeof identities, health: MemberHealth])[]
+  const STOPPED = { isLoaded: false, acceptsWrites: false }
+  const WRITABLE = { isLoaded: true, acceptsWrites: true }
+  const serveAll = (members: Members) =>
+    Promise.all(members.map(([ip, name, health]) => serveMember(ip, identities[name], health)))
+
+  test.each<[string, Members]>([
+    [
+      'two members run, but wait for its data',
+      [
+        [a, 'a', LOADED],
+        [b, 'b', LOADED],
+      ],
+    ],
+    ['its original runs, but cannot load its data', [[member, 'own', STOPPED]]],
+    [
+      'only a server that is not a member accepts writes',
+      [
+        [a, 'a', LOADED],
+        [b, 'b', LOADED],
+        [member, 'other', WRITABLE],
+      ],
+    ],
+  ])('is refused if %s, whatever the health port says', async (_, members) => {
+    await serveAll(members)
     for (const ip of order) {
-      const health = createServer(({ url }, response) =>
-        response.writeHead(url === passing[ip] ? 200 : 503, { connection: 'close' }).end(),
-      )
+      const health = createServer((_, response) => response.writeHead(200, { connection: 'close' }).end())
       await once(health.listen(HEALTH_PORT, ip), 'listening')
       onTestFinished(() => health[Symbol.asyncDispose]())
     }
-    replaceFile(paths.identityKey, 'key')
-    const api = fastify()
-    registerRenewIdentityRoute(api, {
-      ...{ self: MISSING, state, paths, log, identity: { fingerprint: 'own' } },
-      ...{ peers: { fingerprint: async (ip) => certificates[ip] ?? 'other' }, keys: { replace() {} } },
-      restart() {},
-    })
-    const payload = { yes: true, json: true }
-    const { body } = await api.inject({ method: 'POST', url: renewIdentityRoute.path, payload })
-    return {
-      code: /data-still-needed|identity-renewed/.exec(body)?.[0],
-      isKept: existsSync(paths.identityKey),
-    }
-  }
-
-  test.each([
-    ['two members run, but wait for its data', { [a]: 'a', [b]: 'b' }, { [a]: '/health', [b]: '/health' }],
-    ['its original runs, but cannot load its data', { [member]: 'own' }, {}],
-    ['only a server that is not a member accepts writes', { [a]: 'a', [b]: 'b' }, { [member]: '/primary' }],
-  ])('is refused if %s', async (_, certificates, passing) => {
-    expect(await renew(certificates, passing)).toEqual({ code: 'data-still-needed', isKept: true })
+    expect(await renew()).toEqual({ code: 'data-still-needed', isKept: true })
   })
 
-  test.each([
-    ['two members accept writes', { [a]: 'a', [b]: 'b' }, { [b]: '/primary' }],
-    ['its original has loaded its data', { [member]: 'own' }, { [member]: '/health' }],
-  ])('proceeds if %s', async (_, certificates, passing) => {
-    expect(await renew(certificates, passing)).toEqual({ code: 'identity-renewed', isKept: false })
+  test.each<[string, Members]>([
+    [
+      'two members accept writes',
+      [
+        [a, 'a', LOADED],
+        [b, 'b', WRITABLE],
+      ],
+    ],
+    ['its original has loaded its data', [[member, 'own', LOADED]]],
+  ])('proceeds if %s', async (_, members) => {
+    await serveAll(members)
+    expect(await renew()).toEqual({ code: 'identity-renewed', isKept: false })
+  })
+
+  test('a member tells its health only to a known certificate, which tells only the expected member', async () => {
+    await serveMember(a, identities.a, WRITABLE)
+    await expect(connect(identities.other).fetchHealth(a, identities.a.fingerprint)).rejects.toThrow(
+      'does not include',
+    )
+    await expect(connect(identities.own).fetchHealth(a, identities.b.fingerprint)).rejects.toThrow(
+      'has changed',
+    )
   })
 })

@@ -136,7 +136,7 @@ test("passes each member request to its handler, with the caller's address", asy
     const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
     await client.writeSetting(a, 'limit', { name: 'rows', amount: 5 })
     expect(await client.writeSetting(a, 'enrollment', accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
-    await client.writeSetting(a, 'scalar', { name: 'clear-text', value: 'refused' })
+    await client.writeSetting(a, 'scalar', { name: 'passive-loss', value: 'off' })
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })

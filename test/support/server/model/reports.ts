@@ -44,6 +44,7 @@ export function redis(overrides: Overrides<RedisReport> = {}): RedisReport {
       generation: 1,
       servers: ORDER,
       priority: 100,
+      onlyTls: true,
     },
     overrides,
   )
@@ -71,6 +72,7 @@ export function sentinel(master: string, overrides: Overrides<SentinelReport> = 
       tilt: false,
       failover: false,
       masterDown: false,
+      onlyTls: true,
     },
     overrides,
   )
@@ -110,7 +112,14 @@ export function configuredServer(
   overrides: Overrides<ServerReport> = {},
 ): ServerReport {
   const desired = { order, clusterId: '', generation: 0, formed: false }
-  const alone = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generation: 0, servers: [] })
+  const alone = asMaster({
+    replicas: [],
+    minReplicas: 0,
+    clusterId: '',
+    generation: 0,
+    servers: [],
+    monitored: { hosts: 0, devices: 0 },
+  })
   return member(ip, { desired, redis: alone, ...overrides })
 }
 

@@ -39,6 +39,7 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
+const leave = vi.fn()
 const deps = {
   self: A,
   controller: {
@@ -59,6 +60,7 @@ const deps = {
     get proposal() {
       return proposal
     },
+    leave,
     propose(proposed: ClusterChangeProposal) {
       proposal = proposed
     },
@@ -76,7 +78,6 @@ function startCommand(change: ServerListChange, isConnected = true) {
   return command
 }
 const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms)
-const UNENCRYPTED = expect.stringMatching(/^Replication .* is not encrypted.*: netq config ts harden$/)
 
 describe('forming a cluster', () => {
   const formation: ServerListChange = { kind: 'formation', order: ORDER, self: A }
@@ -134,15 +135,16 @@ describe('forming a cluster', () => {
     expect(command.lines.at(-1)).toContain('HA mode is on')
   })
 
-  test('says that replication is not encrypted, unless clear text is refused', async () => {
-    reports = healthy(A)(A)
-    const allowed = startCommand(formation)
+  test('withdraws the list if a later server turns out to be in use', async () => {
+    const waiting = configuredServer(B, ORDER)
+    reports = [configuredServer(A, ORDER), { ...waiting, redis: { ...waiting.redis!, channels: ['pager'] } }]
+    const command = startCommand(formation)
     await advance(0)
-    expect(allowed.lines).toEqual([UNENCRYPTED, expect.stringContaining('HA mode is on')])
-    reports = reports.map((report) => ({ ...report, redis: { ...report.redis!, onlyTls: true } }))
-    const refused = startCommand(formation)
-    await advance(0)
-    expect(refused.lines).toEqual([expect.stringContaining('HA mode is on')])
+    expect(command).toEqual({
+      lines: [expect.stringContaining(`netq config ts add server ${B} ${A} ${C}`)],
+      exit: EXIT_STATUS.negative,
+    })
+    expect(leave).toHaveBeenCalledOnce()
   })
 
   test('fails if a server has a different list or an untrusted certificate', async () => {
@@ -234,17 +236,20 @@ describe('changing the server list', () => {
     return { command, desired: { order, clusterId: 'cluster', generation: 2, formed: true } }
   }
 
-  test.each([
-    ['a replacement', [A, B, D], true],
-    ['a new order', [A, C, B], false],
-  ])('mentions unencrypted replication only if a server joins: %s', async (_, order, isMentioned) => {
-    const { command, desired } = await runUntilCommitted(...order)
-    const json = JSON.stringify(healthy(A)(A))
-    const converged: ServerReport[] = JSON.parse(order.includes(D) ? json.replaceAll(C, D) : json)
-    reports = converged.map((report) => ({ ...report, desired }))
-    await advance(1000)
-    expect(command.exit).toBe(EXIT_STATUS.success)
-    expect(command.lines.some((line) => UNENCRYPTED.asymmetricMatch(line))).toBe(isMentioned)
+  test('refuses a replacement that is in use, and proposes nothing', async () => {
+    const order = [A, B, D]
+    const waiting = configuredServer(D, order)
+    const report = { ...waiting, redis: { ...waiting.redis!, monitored: { hosts: 3, devices: 0 } } }
+    reports = healthy(A)(A)
+    const lines: string[] = []
+    const exit = await applyServerList(
+      { ...deps, peers: { probe: async () => ({ report }) } as never },
+      { kind: 'change', request: { order, base: 1 }, from: ORDER },
+      (step) => lines.push(progressSteps.format(step)),
+      () => true,
+    )
+    expect([exit, proposal]).toEqual([EXIT_STATUS.negative, undefined])
+    expect(lines).toEqual([expect.stringMatching(`^${D} is in use: .* 3 hosts.* Nothing was changed`)])
   })
 
   test('does not finish because of one late report from a lagging server', async () => {

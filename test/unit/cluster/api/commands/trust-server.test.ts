@@ -13,7 +13,11 @@ test.each([
     .fn()
     .mockRejectedValueOnce(new PeerUnreachableError(unreachableReasons.create(reason, { server })))
     .mockResolvedValue('AA:BB')
-  const fakeDeps = { self: '10.0.0.5', state: { pin: () => 'AA:BB' } }
+  const fakeDeps = {
+    self: '10.0.0.5',
+    state: { pin: () => 'AA:BB', trust() {} },
+    controller: { wakeUp() {} },
+  }
   const codes = []
   const target = { server, fingerprintPrefix: 'AA', peers: { fingerprint } }
   await trustServer(fakeDeps, target, ({ code }) => codes.push(code))

@@ -34,6 +34,7 @@ const withoutProcesses = (all: ReturnType<typeof healthy>) => (self: string) => 
   const { redis: _, sentinel: __, ...rest } = mine
   return [rest, ...others] as [ServerReport, ...ServerReport[]]
 }
+const inUse = { ...singleMaster, monitored: { hosts: 1, devices: 0 } }
 const standaloneHeartbeat: ControlAction = { do: 'heartbeat', roles: { [A]: 'master' } }
 
 describe('a standalone server', () => {
@@ -109,14 +110,10 @@ describe('a server that is forming a cluster', () => {
       { code: 'other-list', facts: { server: B, theirs: [B, A, C], ours: ORDER } },
     ],
     [
-      'waits instead of wiping the peer that holds the data',
-      view([
-        configuredServer(A, ORDER, { redis: { ...singleMaster, applied: 0 } }),
-        formingServer(B),
-        formingServer(C),
-      ]),
+      'waits instead of wiping the peer that is in use, however much its own agent has reported',
+      view([formingServer(A), configuredServer(B, ORDER, { redis: inUse }), formingServer(C)]),
       standaloneHeartbeat,
-      { code: 'data-elsewhere', facts: { server: B, self: A } },
+      { code: 'server-in-use', facts: { server: B, hosts: 1, devices: 0, channels: 0, order: [B, A, C] } },
     ],
     [
       'forms the cluster once all three agree',
@@ -138,19 +135,15 @@ describe('a server that is forming a cluster', () => {
     ],
     [
       'does not form a second cluster, even as a first server that lost its disk',
-      view([
-        { ...formingServer(A), redis: redis({ role: 'master', applied: 0, clusterId: '' }) },
-        member(B),
-        member(C),
-      ]),
+      view([formingServer(A), member(B), member(C)]),
       { do: 'join', member: B },
       'joining',
     ],
     [
       'as the first server, does not replace its own data by joining an older cluster',
-      view([formingServer(A), member(B), member(C)]),
-      NO_ACTION,
-      'own-data',
+      view([configuredServer(A, ORDER, { redis: inUse }), member(B), member(C)]),
+      standaloneHeartbeat,
+      'server-in-use',
     ],
     [
       'does not rejoin the cluster that it dissolved, and waits for a returning member to be configured',

@@ -92,7 +92,12 @@ export class SimulatedDaemon {
     const { world, redis, sentinel, disk } = this.process.server
     const result: { -readonly [K in keyof LocalProbeResult]: LocalProbeResult[K] } = {}
     if (sentinel) result.sentinel = sentinel.report(world)
-    if (redis?.answers(world.now)) result.redis = { ...redis.report(world.now, prefix), engine: disk.engine }
+    if (redis?.answers(world.now))
+      result.redis = {
+        ...redis.report(world.now, prefix),
+        engine: disk.engine,
+        monitored: { hosts: 0, devices: 0 },
+      }
     else if (redis) {
       await this.process.sleep(COMMAND_TIMEOUT_MS)
       result.redisProblem = 'redis is running, but the status check failed'

@@ -45,6 +45,8 @@ const redis: fc.Arbitrary<RedisReport> = fc
     follows: maybe(ip),
     linkUp: fc.boolean(),
     everLinked: fc.boolean(),
+    onlyTls: fc.constant(true),
+    monitored: maybe(fc.record({ hosts: fc.constantFrom(0, 0, 1), devices: fc.constant(0) })),
     loading: fc.oneof({ weight: 5, arbitrary: fc.constant(false) }, fc.boolean()),
     syncing: fc.option(fc.nat(100), { nil: undefined, freq: 1 }),
     diskOk: fc.boolean(),
@@ -76,6 +78,7 @@ const sentinel = fc
     noQuorumMs: ms,
     ownPriority: maybe(fc.constantFrom(1, 100)),
     tilt: fc.boolean(),
+    onlyTls: fc.constant(true),
     failover: fc.oneof({ weight: 3, arbitrary: fc.constant(false) }, fc.boolean()),
     masterDown: fc.oneof({ weight: 3, arbitrary: fc.constant(false) }, fc.boolean()),
   })
