@@ -1,4 +1,5 @@
 import { requireServiceSecrets } from '../base/config/secrets.ts'
+import { createSecretsKeyReader } from '../base/config/secrets-key.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
 import { WATCHDOG_FEED_INTERVAL_MS } from '../base/platform/daemon/sd-notify.ts'
 import type { StandbyDaemonDeps } from '../base/platform/daemon/standby.ts'
@@ -45,6 +46,7 @@ export class PollerDaemon extends Daemon<StandbyDaemonDeps> {
     const drivers = new DeviceDrivers(VENDORS, new StoredLoginLedger(() => link.current))
     const poller: Poller = new Poller({
       local,
+      readSecretsKey: createSecretsKeyReader(paths),
       link,
       log,
       openSession: drivers.openSession,

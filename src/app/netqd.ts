@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import { reportTokenUseRoute } from '../access/definitions/service-routes.ts'
 import { TokenUseAggregator } from '../access/definitions/token-use-aggregator.ts'
 import { readNetqConfig } from '../base/config/netq-yml.ts'
+import { createSecretsKeyReader } from '../base/config/secrets-key.ts'
 import { callRoute } from '../base/http/client/call-route.ts'
 import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../base/http/connection-limiter.ts'
 import { PinnedServerCertificates } from '../base/http/pinned-certificates.ts'
@@ -37,6 +38,7 @@ import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../query/servic
 import { SiteFanOut } from '../query/sites/fan-out.ts'
 import { siteSetting } from '../settings/sites/schema.ts'
 import { INDEX_BATCH_MS } from '../store/read/key-index.ts'
+import { decryptRecord } from '../store/secrets/records.ts'
 import { readNamedRecords } from '../store/settings/read.ts'
 import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
@@ -65,8 +67,12 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
   constructor(deps: StandbyDaemonDeps) {
     super(deps)
     this.dispatcher = new QueryDispatcher(deps.paths, deps.address, deps.log)
+    const readKey = createSecretsKeyReader(deps.paths)
     this.sites = new SiteFanOut({
-      readSites: () => this.dispatcher.readStore((store) => readNamedRecords(store, siteSetting)),
+      readSites: async () => {
+        const sites = await this.dispatcher.readStore((store) => readNamedRecords(store, siteSetting))
+        return sites.map((site) => decryptRecord(readKey, siteSetting.key, site))
+      },
       show: (request, queryClass) => this.dispatcher.show(request, queryClass),
       scheduler: this.scheduler,
       log: deps.log,

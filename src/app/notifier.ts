@@ -1,4 +1,5 @@
 import { requireServiceSecrets } from '../base/config/secrets.ts'
+import { createSecretsKeyReader } from '../base/config/secrets-key.ts'
 import { callRoute } from '../base/http/client/call-route.ts'
 import { BackgroundLoop } from '../base/platform/daemon/background-loop.ts'
 import { replaceStatusFile } from '../base/platform/files.ts'
@@ -116,8 +117,8 @@ export class Notifier {
   private readonly checks: CheckSource
   private readonly thresholds: ThresholdSource
   private readonly alerts: AlertEngine
-  private readonly settings = new SettingsCache()
-  private readonly fallbackSettings = new SettingsCache()
+  private readonly settings: SettingsCache
+  private readonly fallbackSettings: SettingsCache
   private readonly savedSettings: NotifierStateFile<VersionedSettings>
   private readonly savedAlarm: NotifierStateFile<WriteOutage>
   private readonly peerProbe: PeerWriteProbe
@@ -136,6 +137,9 @@ export class Notifier {
 
   constructor(deps: NotifierDeps) {
     this.deps = deps
+    const readKey = createSecretsKeyReader(deps.paths)
+    this.settings = new SettingsCache(readKey)
+    this.fallbackSettings = new SettingsCache(readKey)
     this.watcher = new StoreWatcher(
       { paths: deps.paths, secrets: () => requireServiceSecrets(deps.paths) },
       deps.log,

@@ -7,8 +7,10 @@ import {
   describeFailures,
   describeHandover,
 } from '../detect/definitions/alerts/duties.ts'
+import { hasLostSecret } from '../settings/framework/lost-secret.ts'
 import { formatSyslogUrl } from '../settings/notifier/syslog-server.ts'
 import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
+import { LOST_SECRET_PROBLEM } from './channels/lost-secret.ts'
 import type { NotifierSettings } from './config/parse.ts'
 import { formatRule } from './definitions/notifications.ts'
 import { findWindow } from './definitions/silence.ts'
@@ -47,8 +49,10 @@ export interface NotifierOverview {
 
 /** Builds the output of `netq show channels json`, which every user may read. */
 export function toRedactedOverview({ settings, masterAddress: _, ...rest }: NotifierOverview): object {
+  const lostSecrets = settings.integrations.filter(hasLostSecret).map(({ name }) => name)
   const overview = {
     ...rest,
+    ...(lostSecrets.length > 0 && { lostSecrets }),
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
   const timeKeys = ['updated', 'lastSent', 'since', 'time', 'from', 'until', 'failingSince']
@@ -68,7 +72,8 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
       : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
     const duty = overview.duties?.find((one) => one.name === receiver.name)
     const receiverStatus = duty ? formatDuty(duty, localStatus, overview.masterAddress, now) : localStatus
-    const state = overview.drill && receiver.type !== 'syslog' ? 'off during the drill' : receiverStatus
+    const liveState = hasLostSecret(receiver) ? `broken: ${LOST_SECRET_PROBLEM}` : receiverStatus
+    const state = overview.drill && receiver.type !== 'syslog' ? 'off during the drill' : liveState
     return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), state]
   })
   const filterRows = filters.map(({ name, rule, output, terminateOnMatch }) => {

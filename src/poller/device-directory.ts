@@ -1,12 +1,14 @@
 import type { z } from 'zod'
+import { describeLostSecret } from '../base/messages/lost-secrets.ts'
 import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
-import { credentialSchema, type Login } from '../settings/devices/credential.ts'
+import { type Credential, credentialSchema, type Login } from '../settings/devices/credential.ts'
 import { toHeldDevice } from '../settings/devices/device-hold.ts'
 import { describeHold } from '../settings/devices/held-device.ts'
 import { findJumpCredential } from '../settings/devices/jump-credential.ts'
 import { type DeviceEndpoint, deviceSchema } from '../settings/devices/schema.ts'
-import type { StoreHandle } from '../store/client/local-connection.ts'
+import { LOST_SECRET } from '../settings/framework/lost-secret.ts'
 import { readAssignments } from '../store/read/pollers.ts'
+import type { SecretStoreHandle } from '../store/secrets/records.ts'
 import { parseProfiles, readDeviceAndCredentialTexts } from '../store/settings/devices.ts'
 import type { DeviceAssignment } from './definitions/poll-status.ts'
 
@@ -15,7 +17,7 @@ export interface AssignedDevice {
   readonly endpoint: DeviceEndpoint
   /** Undefined if the device is held, or its credential is of a later release or missing after a restore. */
   readonly login: Login | undefined
-  /** Set if the device is held: the reason, with the command that accepts it. */
+  /** Set if the device is held, or its secret is lost: the reason, with the command that ends that. */
   readonly hold?: string
   /** Differs between credentials, and when one is added again. */
   readonly credentialId: string
@@ -47,6 +49,16 @@ class RecordCache<T> {
   }
 }
 
+/** By name. It reads the text, because a credential without its SSH key fails the schema. */
+function describeLostCredentials(texts: readonly string[]): Map<string, string> {
+  const lost = texts
+    .filter((text) => text.includes(LOST_SECRET))
+    .map((text) => JSON.parse(text) as Credential)
+  return new Map(
+    lost.map(({ name, login }) => [name, describeLostSecret({ kind: 'credential', name, type: login.type })]),
+  )
+}
+
 /** Reads all devices with their logins and assignments from the local replica. */
 export class DeviceDirectory {
   private readonly devices = new RecordCache(deviceSchema)
@@ -56,7 +68,7 @@ export class DeviceDirectory {
   profiles = BUILT_IN_PROFILES
 
   /** Omits the devices that are not assigned yet. */
-  async read(store: StoreHandle): Promise<AssignedDevice[]> {
+  async read(store: SecretStoreHandle): Promise<AssignedDevice[]> {
     const { redis, keys } = store
     const [texts, profileTexts, assignments] = await Promise.all([
       readDeviceAndCredentialTexts(store),
@@ -67,20 +79,24 @@ export class DeviceDirectory {
     if (profileText !== this.profileText) this.profiles = new ProfileSet(parseProfiles(profileTexts))
     this.profileText = profileText
     const credentials = new Map(this.credentials.parse(texts.credentials).map((one) => [one.name, one]))
+    const lost = describeLostCredentials(texts.credentials)
     return this.devices.parse(texts.devices).flatMap((device) => {
       const assignment = assignments.get(device.name)
       const credential = credentials.get(device.credential)
       if (!assignment) return []
       const jump = findJumpCredential(device, (name) => credentials.get(name))
+      const hold = device.isHeld
+        ? describeHold(toHeldDevice(device))
+        : (lost.get(device.credential) ?? lost.get(device.jumpCredential ?? ''))
       return {
         name: device.name,
         endpoint: device,
-        login: device.isHeld ? undefined : credential?.login,
-        ...(device.isHeld && { hold: describeHold(toHeldDevice(device)) }),
+        login: hold ? undefined : credential?.login,
+        ...(hold && { hold }),
         credentialId: `${device.credential} ${credential?.created}`,
         // With one count, a login at the jump host would clear the refusals of the devices.
         ...(device.jump && {
-          jumpLogin: device.isHeld ? undefined : jump?.login,
+          jumpLogin: hold ? undefined : jump?.login,
           jumpCredentialId: `${jump?.name} jump-${jump?.created}`,
         }),
         configured: Math.max(device.created, credential?.created ?? 0, jump?.created ?? 0),
@@ -91,6 +107,8 @@ export class DeviceDirectory {
           device.created,
           credential?.created,
           jump?.created,
+          // A restore brings a lost secret back with its old time.
+          hold,
         ].join(),
       }
     })

@@ -4,6 +4,7 @@ import { isReplicaStale } from '../base/protocol/heartbeat-timing.ts'
 import type { LocalRedisConnection } from '../store/client/local-connection.ts'
 import { readDeviceReach, readPollers } from '../store/read/pollers.ts'
 import { LocalStoreReader, readAgentRecord } from '../store/read/reader.ts'
+import type { KeyReader } from '../store/secrets/records.ts'
 import { linkTable } from '../tables/link/link.ts'
 import { type AssignedDevice, DeviceDirectory } from './device-directory.ts'
 import { DevicePusher } from './device-pusher.ts'
@@ -24,6 +25,7 @@ const triggeredSchema = z.array(z.string())
 
 export interface PollerDeps {
   readonly local: Pick<LocalRedisConnection, 'get'>
+  readonly readSecretsKey: KeyReader
   readonly link: MasterLink
   readonly log: Logger
   readonly openSession: SessionOpener
@@ -84,7 +86,7 @@ export class Poller {
     this.foreignTraps.clear()
     const triggered = await master.redis.call('FCALL', 'netq_poller_beat', 0, key, self, ...traps)
     this.reportedAt = performance.now()
-    const devices = await this.directory.read(store)
+    const devices = await this.directory.read({ ...store, readKey: this.deps.readSecretsKey })
     this.reconcile(devices.filter(({ assignment }) => assignment.server === self))
     onDevices(devices)
     const [pollers, reach] = await Promise.all([readPollers(store), readDeviceReach(store)])

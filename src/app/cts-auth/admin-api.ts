@@ -17,11 +17,12 @@ import { listenOnGroupSocket, listenOnPublicSocket } from '../../base/platform/n
 import { createAdminApi } from '../../cluster/api/admin-server.ts'
 import { registerJoinRoutes } from '../../cluster/api/commands/join-server.ts'
 import { registerRenewIdentityRoute } from '../../cluster/api/commands/renew-identity.ts'
-import { writeSetting } from '../../cluster/api/core/forward-to-master.ts'
+import { openLocalStore, writeSetting } from '../../cluster/api/core/forward-to-master.ts'
 import { fetchClusterView } from '../../cluster/api/status/cluster-view.ts'
 import { answerAsMisplaced } from '../../cluster/api/status/misplaced-status.ts'
 import type { BackupMonitor } from '../../cluster/backup/trigger-and-monitor.ts'
 import { checkClusterHealth } from '../../cluster/health/cluster-check.ts'
+import { addLostSecrets } from '../../cluster/health/lost-secrets.ts'
 import { listLocalAddresses } from '../../cluster/peers/local-address.ts'
 import type { HttpsCertificateManager } from '../../cluster/pki/https-certificate-manager.ts'
 import { registerAcknowledgmentRoutes } from '../../detect/api/alert-acknowledgment.ts'
@@ -34,6 +35,7 @@ import { registerConfigurationRoutes } from '../../settings/framework/server/app
 import { registerNamedSettingRoutes } from '../../settings/framework/server/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../settings/framework/server/scalar-settings.ts'
 import { settingHandlers } from '../../settings/generated/handlers.ts'
+import { readLostSecrets } from '../../store/secrets/read.ts'
 import type { ControlLoop } from './control-loop.ts'
 import { type HealthSources, readAgentSummary } from './health.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
@@ -128,7 +130,12 @@ function createClusterApi(
     renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     acceptDataLoss: () => control.dataGuard.acceptLoss(),
     agents: () => readAgentSummary(health.store),
-    check: async () => checkClusterHealth(await health.snapshot()),
+    async check() {
+      const lost = openLocalStore({ controller, local }).then(readLostSecrets)
+      // The check itself reports a Redis that is down.
+      const [snapshot, owners] = await Promise.all([health.snapshot(), lost.catch(() => [])])
+      return addLostSecrets(checkClusterHealth(snapshot), owners)
+    },
   })
 }
 

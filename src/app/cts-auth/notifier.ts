@@ -49,7 +49,7 @@ export function createNotifierSettings(
   })
   let duties: readonly DutyStatus[] | undefined
   control.addReportFields(() => (duties ? { duties } : {}))
-  const notifierStore = new NotifierRedisConnections(paths)
+  const notifierStore = new NotifierRedisConnections(paths, () => controller.secrets.secretsKey)
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log, (version) => {

@@ -14,6 +14,7 @@ import type { InstallPaths } from '../platform/paths.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 import { parseJsonObject } from '../text/parse/json.ts'
 import { type Keyring, readKeyring, removeKeyring } from './keyring.ts'
+import { repairSecretsKey, writeSecretsKey } from './secrets-key.ts'
 
 /** The Redis and Sentinel passwords and the Redis key prefix of a cluster. */
 export interface ClusterSecrets {
@@ -24,6 +25,8 @@ export interface ClusterSecrets {
   /** The key with which the cluster was founded. The prefix derives from it, and so survives rotations. */
   readonly firstKey: string
   readonly prefix: string
+  /** Encrypts the secrets in the store. It derives from the first key too, so all members have it for good. */
+  readonly secretsKey: string
   readonly reader: string
   readonly notifier: string
   readonly replica: string
@@ -46,6 +49,7 @@ export function deriveSecrets(firstKey: string, keyring?: Keyring): ClusterSecre
     ...(alternateKey === undefined ? {} : { alternateKey }),
     firstKey,
     prefix: `nq:${derive('prefix', firstKey).slice(0, 24)}:`,
+    secretsKey: createHmac('sha256', firstKey).update('stored secrets').digest('hex'),
     reader: derive('reader'),
     notifier: derive('notifier'),
     replica: derive('replica'),
@@ -65,14 +69,18 @@ export function ensureSecrets(paths: InstallPaths, warn: Warn = () => {}): Clust
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
   if (!stored || formatServiceSecrets(stored) !== formatServiceSecrets(secrets))
     writeServiceSecrets(paths, secrets, warn)
+  repairSecretsKey(paths, secrets.secretsKey, warn)
   return secrets
 }
 
 /** Generates and stores new secrets, replacing any existing ones. */
-export function generateSecrets(paths: InstallPaths, warn?: Warn): ClusterSecrets {
+export function generateSecrets(paths: InstallPaths, warn: Warn = () => {}): ClusterSecrets {
   const key = randomBytes(32).toString('hex')
+  const secrets = deriveSecrets(key)
+  // A server that has lost its secrets needs the previous key for its backups.
+  repairSecretsKey(paths, secrets.secretsKey, warn)
   writeSecrets(paths, key, warn)
-  return deriveSecrets(key)
+  return secrets
 }
 
 /** Returns undefined before the server's first start. Throws if the file is corrupt. */
@@ -119,14 +127,16 @@ export function repairSecrets(paths: InstallPaths, warn: Warn): void {
   }
 }
 
-/** Writes a cluster's first key, readable only by root, and the derived service secrets. */
+/** Writes a cluster's first key, readable only by root, and the files that derive from it. */
 export function writeSecrets(paths: InstallPaths, key: string, warn?: Warn): void {
   // Write the copy first, so that it never holds the key of a previous cluster.
   const text = `{"key":"${key}"}\n`
   writeRecoveryCopy(paths.secretsCopy, text)
   replaceFile(paths.secrets, text, 0o600)
   removeKeyring(paths)
-  writeServiceSecrets(paths, deriveSecrets(key), warn)
+  const secrets = deriveSecrets(key)
+  writeSecretsKey(paths, secrets.secretsKey)
+  writeServiceSecrets(paths, secrets, warn)
 }
 
 function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefined {

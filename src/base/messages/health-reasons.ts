@@ -4,6 +4,7 @@ import { formatEngine, storeEngineSchema } from '../../cluster/definitions/engin
 import { formatAge } from '../text/format/duration.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
+import { describeLostSecret, secretOwnerFields } from './lost-secrets.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
 import { formatSyncProgress, serverStatuses } from './server-status.ts'
 
@@ -134,6 +135,8 @@ export const healthReasons = defineCatalog({
     (f) =>
       `no server has been able to deliver to the channel ${f.name} for ${formatSeconds(f.seconds)}: ${f.problem}. For details, run: netq show channels`,
   ),
+  'channel-secret-lost': defineMessage(secretOwnerFields, describeLostSecret),
+  'secret-lost': defineMessage(secretOwnerFields, describeLostSecret),
   /** `upgrade` is in the order of the steps. */
   'engines-mixed': defineMessage(
     {

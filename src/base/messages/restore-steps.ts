@@ -1,7 +1,9 @@
 import { z } from 'zod'
 import { toPrintable } from '../text/format/table.ts'
 import { defineMessage, fixedMessage } from './catalog.ts'
-import { optionalField, safeNameSchema } from './schemas.ts'
+import { describeLostSecret, secretOwnerFields } from './lost-secrets.ts'
+import { optionalField, safeNameSchema, safeTextSchema } from './schemas.ts'
+import { formatKeyAdvice } from './secrets-key-advice.ts'
 
 /** Not limited like other texts, because the plan names every record. */
 const recordNamesSchema = z.string().transform(toPrintable)
@@ -20,7 +22,7 @@ const ACTION_LABELS = {
 export type RestoreAction = keyof typeof ACTION_LABELS
 export const RESTORE_ACTIONS = Object.keys(ACTION_LABELS) as RestoreAction[]
 
-/** The plan of `netq config ts restore`, and the output about drills. These are part of `progressSteps`. */
+/** The plan of `netq config ts restore`, and the output about drills and secrets. Part of `progressSteps`. */
 export const restoreSteps = {
   'restore-plan': defineMessage(
     {
@@ -33,6 +35,13 @@ export const restoreSteps = {
   'settings-passed-over': fixedMessage(
     "To take the backup's settings in place of the kept ones, including deleted ones, add replace-settings after the file.",
   ),
+  'secrets-key-missing': defineMessage(
+    { owners: z.array(z.object(secretOwnerFields)).readonly() },
+    (f) =>
+      `Warning: this server has no key for these secrets, so you will have to enter them again: ${f.owners.map(({ kind, name }) => (kind === name ? kind : `${kind} ${name}`)).join(', ')}. To restore them, add secrets-key with your copy of the old cluster's /etc/cts/key/secrets.key.`,
+  ),
+  'secret-lost': defineMessage(secretOwnerFields, (f) => `Warning: ${describeLostSecret(f)}`),
+  'keep-secrets-key': defineMessage({ path: safeTextSchema }, (f) => formatKeyAdvice(f.path)),
   'restore-goes-live': fixedMessage(
     'Warning: this cluster will notify the channels, poll the devices and run the probes that it takes from the backup. To practice on a spare server, add drill after the file.',
   ),

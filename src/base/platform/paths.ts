@@ -29,6 +29,8 @@ export function resolvePaths(root: string) {
     secrets: under('etc/cts/secrets.json'),
     /** The cluster key in use, and the progress of its rotation. */
     keyring: under('etc/cts/keyring.json'),
+    /** In a directory of its own, because a unit cannot hide a file that is replaced. */
+    secretsKey: under('etc/cts/key/secrets.key'),
     /** TLS keys and certificate chains of netqd and the console; see base/http/https-certificates.ts. */
     httpsCertificate: under('etc/cts/door/door.pem'),
     generatedCertificate: under('etc/cts/door/generated.pem'),

@@ -9,26 +9,31 @@ import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
 
 /** A confirmed restore sends its request twice, and a pipe can be read only once. */
-const identityCache = new Map<string, string>()
+const keyFileCache = new Map<string, string>()
 
-function readIdentityOnce(path: string, isConfirmed: boolean): string {
-  const text = (isConfirmed && identityCache.get(path)) || readKeyFile(path)
-  if (isConfirmed) identityCache.delete(path)
-  else identityCache.set(path, text)
+function readKeyFileOnce(path: string, isConfirmed: boolean): string {
+  const text = (isConfirmed && keyFileCache.get(path)) || readKeyFile(path)
+  if (isConfirmed) keyFileCache.delete(path)
+  else keyFileCache.set(path, text)
   return text
 }
 
 const file = { description: 'path, or backup name from `show backups`', completeFrom: 'backups' } as const
 
-/** Declares a restore that may name an identity file. */
+/** Declares a restore that may name key files. */
 const declareKeyedRestore = (route: AdminRoute, summary: string): AdminCommandSpecs[string] => ({
   summary,
-  values: { file, 'identity-file': 'path of a file with the private key, as written by age-keygen' },
+  values: {
+    file,
+    'identity-file': 'path of a file with the private key, as written by age-keygen',
+    'key-file': 'path of a copy of /etc/cts/key/secrets.key from the cluster that made the backup',
+  },
   readsFile: true,
   route,
-  body: ({ file, 'identity-file': identity, yes }) => ({
+  body: ({ file, 'identity-file': identity, 'key-file': key, yes }) => ({
     file,
-    ...(identity !== undefined && { privateKey: readIdentityOnce(String(identity), yes === true) }),
+    ...(identity !== undefined && { privateKey: readKeyFileOnce(String(identity), yes === true) }),
+    ...(key !== undefined && { secretsKey: readKeyFileOnce(String(key), yes === true) }),
   }),
 })
 
@@ -43,14 +48,20 @@ export const restoreCommands: AdminCommandSpecs = {
     restoreDataRoute,
     'Replace the stored data with an encrypted backup',
   ),
-  'config ts restore <file> replace-settings [identity <identity-file>] [yes]': declareKeyedRestore(
-    restoreSettingsRoute,
-    'Replace the stored data and the settings with a backup. Deleted settings return, and newer ones go',
+  'config ts restore <file> secrets-key <key-file> [identity <identity-file>] [yes]': declareKeyedRestore(
+    restoreDataRoute,
+    "Replace the stored data with another cluster's backup, and decrypt its secrets",
   ),
-  'config ts restore <file> drill [identity <identity-file>] [yes]': declareKeyedRestore(
-    restoreDrillRoute,
-    'Practice a restore on a spare server, which then notifies, polls and probes nothing',
-  ),
+  'config ts restore <file> replace-settings [secrets-key <key-file>] [identity <identity-file>] [yes]':
+    declareKeyedRestore(
+      restoreSettingsRoute,
+      'Replace the stored data and the settings with a backup. Deleted settings return, and newer ones go',
+    ),
+  'config ts restore <file> drill [secrets-key <key-file>] [identity <identity-file>] [yes]':
+    declareKeyedRestore(
+      restoreDrillRoute,
+      'Practice a restore on a spare server, which then notifies, polls and probes nothing',
+    ),
   'config ts del drill [yes]': {
     summary: 'End a restore drill, and delete its data and settings from this server',
     route: endDrillRoute,

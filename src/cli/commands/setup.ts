@@ -3,6 +3,8 @@
 import { isIP } from 'node:net'
 import { findServerListProblem } from '../../base/config/server-list-validation.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
+import { formatKeyAdvice } from '../../base/messages/secrets-key-advice.ts'
+import { resolvePaths } from '../../base/platform/paths.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
@@ -114,7 +116,8 @@ export const runSetup: CommandHandler = async (args, context) => {
     await io.err('\nSetup has stopped. The earlier steps are in effect, and it is safe to run it again.\n')
     return status
   }
-  return printResult(io, `${io.isTerminal ? '' : '\n'}Then run: netq status\n`)
+  const advice = formatKeyAdvice(resolvePaths('/').secretsKey)
+  return printResult(io, `${io.isTerminal ? '' : '\n'}${advice}\nThen run: netq status\n`)
 }
 
 /** Resolves to the commands that end the setup if it grows the server, and otherwise to none. */

@@ -14,6 +14,8 @@ import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { captureCommand } from '../core/subcommand.ts'
 
 const MAX_LISTED_ALERTS = 8
+/** The notes of `netq config ts check` which mean that a channel gets no pages. */
+const NO_PAGING_CODES = ['channel-unreachable', 'channel-secret-lost']
 const EXIT_BY_LEVEL = {
   good: EXIT_STATUS.success,
   warning: EXIT_STATUS.negative,
@@ -67,7 +69,7 @@ export const printStatus: CommandHandler = async (args, context) => {
   const exit = Math.max(
     EXIT_BY_LEVEL[network.level],
     cluster ? (cluster.data?.exit ?? EXIT_STATUS.indeterminate) : 0,
-    cluster?.data?.reasons.some(({ code }) => code === 'channel-unreachable') ? EXIT_STATUS.negative : 0,
+    cluster?.data?.reasons.some(({ code }) => NO_PAGING_CODES.includes(code)) ? EXIT_STATUS.negative : 0,
   )
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   const notWatched = listUnwatched(alerts.data)

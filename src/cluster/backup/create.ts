@@ -64,7 +64,7 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
     for (const directory of [paths.backup, paths.olderBackups])
       for (const name of readdirSync(directory)) if (isPartialBackup(name)) rmSync(join(directory, name))
     const recipients = await readBackupRecipients(store, options.secrets.prefix)
-    await encryptEarlierBackups(listBackups(paths), recipients, log)
+    await encryptEarlierBackups(paths, listBackups(paths), recipients, log)
     await options.encryptEarlierHistory(recipients)
     const role: BackupServerRole =
       ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'

@@ -1,8 +1,10 @@
 /** Encrypts and decrypts store backups in the age format. No message quotes a key or a file's content. */
+
 import { createReadStream, lstatSync, readSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import type { Redis } from 'ioredis'
+import { requireSecretsKey } from '../../base/config/secrets-key.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { createDecrypter, decryptStream, ENCRYPTED_SUFFIX, encryptToFile } from '../../base/platform/age.ts'
 import { commitTempFile, openUntrustedFile, syncDirectory, useAndClose } from '../../base/platform/files.ts'
@@ -13,6 +15,7 @@ import { isAgeRecipient } from '../../base/text/parse/age-keys.ts'
 import { backupRecipientSetting } from '../../settings/backup-recipients/schema.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
+import { buildKeyMember } from './embedded-key.ts'
 import { type BackupFile, listPreRestoreCopies } from './files.ts'
 
 const AGE_MAGIC = 'age-encryption.org/'
@@ -30,17 +33,24 @@ export async function readBackupRecipients(redis: Redis, prefix: string): Promis
   }
 }
 
-/** Writes an encrypted copy to `target`, which must not exist. The caller commits or removes it. */
+/**
+ * Writes an encrypted copy of a store backup, with the secrets key, to `target`, which must not exist. The
+ * caller commits or removes it.
+ */
 export async function encryptFile(
   source: string,
   target: string,
   recipients: readonly string[],
+  secretsKey: string,
 ): Promise<void> {
-  await encryptToFile(openStream(source), target, recipients)
+  const input = openStream(source)
+  input.unshift(buildKeyMember(secretsKey))
+  await encryptToFile(input, target, recipients)
 }
 
 /** Replaces each unencrypted backup with an encrypted one. A file that fails is logged and left as it is. */
 export async function encryptEarlierBackups(
+  paths: InstallPaths,
   files: readonly BackupFile[],
   recipients: readonly string[],
   log: Logger,
@@ -51,7 +61,7 @@ export async function encryptEarlierBackups(
     const tempPath = `${path}${ENCRYPTED_SUFFIX}.new`
     try {
       rmSync(tempPath, { force: true })
-      await encryptFile(path, tempPath, recipients)
+      await encryptFile(path, tempPath, recipients, requireSecretsKey(paths))
       commitTempFile(tempPath, path + ENCRYPTED_SUFFIX)
       rmSync(path)
       syncDirectory(dirname(path))
@@ -78,7 +88,7 @@ export async function encryptSafetyCopies(
     ({ path, isEncrypted }) => !isEncrypted && lstatSync(dirname(path)).uid === process.getuid?.(),
   )
   // The control loop reports an unavailable Redis, and cts-backup an invalid recipient.
-  if (files.length > 0) await encryptEarlierBackups(files, await readRecipients().catch(() => []), log)
+  if (files.length > 0) await encryptEarlierBackups(paths, files, await readRecipients().catch(() => []), log)
   return SAFETY_COPY_POLL_INTERVAL_MS
 }
 

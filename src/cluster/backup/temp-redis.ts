@@ -26,6 +26,7 @@ import { findEngineProgram } from '../../base/platform/store-engine.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import { findEmbeddedKey } from './embedded-key.ts'
 import { openBackup } from './encryption.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
@@ -46,6 +47,8 @@ const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
  */
 export class TempRedis {
   readonly directory: string
+  /** The secrets key that the unpacked backup includes. */
+  embeddedKey: string | undefined
   private readonly file: string
   private readonly logPath: string
   private readonly paths: InstallPaths
@@ -101,6 +104,7 @@ export class TempRedis {
     try {
       await pipeline(
         await openBackup(path, identities),
+        (chunks: AsyncIterable<Uint8Array>) => this.noteEmbeddedKey(chunks),
         createGunzip(),
         spaceGuard,
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
@@ -190,6 +194,15 @@ export class TempRedis {
       await gone
     }
     removeAsServiceUser(this.paths, this.directory)
+  }
+
+  private async *noteEmbeddedKey(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let isFirst = true
+    for await (const chunk of chunks) {
+      if (isFirst) this.embeddedKey = findEmbeddedKey(Buffer.from(chunk))
+      isFirst = false
+      yield chunk
+    }
   }
 
   /** Goes through a file descriptor if the path is too long for a socket, as in a demo in a deep checkout. */

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
+import { requireSecretsKey } from '../../base/config/secrets-key.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
@@ -56,7 +57,7 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
     await request.reserveSpace(directories.map((directory) => ({ directory, bytes })))
     await aof.writeTo(plainPath, format ?? STORE_FORMAT_VERSION)
     const method = await verify(store, plainPath, tempRedis, before, aof.baseBytes)
-    if (isEncrypted) await encryptFile(plainPath, target, recipients)
+    if (isEncrypted) await encryptFile(plainPath, target, recipients, requireSecretsKey(paths))
     return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method, isEncrypted }
   } catch (error) {
     rmSync(target, { force: true })

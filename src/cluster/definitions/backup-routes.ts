@@ -6,6 +6,8 @@ const buildRestoreSchema = (z: Zod) =>
     file: z.string().min(1),
     /** The content of an age identity file, for an encrypted backup. It is never stored or logged. */
     privateKey: z.string().optional().catch(undefined),
+    /** The content of another cluster's secrets key file. It is never stored or logged either. */
+    secretsKey: z.string().optional().catch(undefined),
   })
 
 export const backUpRoute = {

@@ -1,3 +1,4 @@
+import { hasLostSecret } from '../../settings/framework/lost-secret.ts'
 import { type Integration, listSecretKeys } from '../../settings/notifier/channel-types.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { alertmanagerIntegration } from './alertmanager.ts'
@@ -5,6 +6,7 @@ import { describeCa } from './ca.ts'
 import { emailIntegration } from './email.ts'
 import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { LogFileChannel } from './log-file.ts'
+import { createLostSecretChannel } from './lost-secret.ts'
 import { pagerDutyIntegration } from './pagerduty.ts'
 import { slackIntegration } from './slack.ts'
 import { createSyslogChannel } from './syslog.ts'
@@ -46,6 +48,7 @@ export function createChannel(
   const context = { timeoutMs: 10_000, ...options }
   if (receiver.type === 'syslog') return new LogFileChannel(context)
   if (receiver.type === 'syslog-server') return createSyslogChannel(receiver.server, context)
+  if (hasLostSecret(receiver)) return createLostSecretChannel()
   return getIntegrationType(receiver).createChannel(receiver, context)
 }
 

@@ -10,12 +10,19 @@ import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { type ScheduledValidation, validationSetting } from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
+import { readOldFormat } from '../../store/migrations/read.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { readDuties } from '../../store/read/duties.ts'
 import { ChangeLog } from '../../store/read/log-reader.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
+import {
+  decryptText,
+  encryptText,
+  type KeyReader,
+  type SecretStoreHandle,
+} from '../../store/secrets/records.ts'
 import { holdsDrill } from '../../store/settings/drill.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import type { DeliveryRecord } from '../definitions/notifications.ts'
@@ -227,14 +234,39 @@ export class NotifierStore {
   }
 }
 
+/** The store of cts-auth, which compares and edits the settings with their secrets in clear text. */
+class DecryptingNotifierStore extends NotifierStore {
+  private readonly handle: SecretStoreHandle
+
+  constructor(handle: SecretStoreHandle) {
+    super(handle)
+    this.handle = handle
+  }
+
+  override async settings(): Promise<VersionedSettings> {
+    const stored = await super.settings()
+    return { ...stored, text: decryptText(this.handle.readKey, 'settings', stored.text) }
+  }
+
+  override async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
+    // Servers of the previous release may page from this store until the migration, which encrypts it.
+    const isMigrated = (await readOldFormat(this.handle)) === undefined
+    const stored = isMigrated ? encryptText(this.handle.readKey(), 'settings', text) : text
+    return super.publish(version, stored, integrations)
+  }
+}
+
 /** The notifier's connections to the local Redis. */
 export class NotifierRedisConnections {
   private readonly storeConnection: LocalRedisConnection
   /** A separate connection, so that reads do not queue behind WAIT. */
   private readonly readerConnection: LocalRedisConnection
   private readonly alertConnection: LocalRedisConnection
+  private readonly readKey: KeyReader | undefined
 
-  constructor(paths: InstallPaths) {
+  /** @param readKey without it, `store` has the settings as they are stored */
+  constructor(paths: InstallPaths, readKey?: KeyReader) {
+    this.readKey = readKey
     const secrets = () => requireServiceSecrets(paths)
     this.storeConnection = createNotifierConnection({ paths, secrets, commandMs: 3000 })
     this.readerConnection = createNotifierConnection({ paths, secrets, commandMs: 5000 })
@@ -243,7 +275,9 @@ export class NotifierRedisConnections {
 
   /** Rejects if Redis is unreachable. */
   async store(): Promise<NotifierStore> {
-    return new NotifierStore(await this.connectForDelivery())
+    const { readKey } = this
+    const handle = await this.connectForDelivery()
+    return readKey ? new DecryptingNotifierStore({ ...handle, readKey }) : new NotifierStore(handle)
   }
 
   connectForDelivery(): Promise<StoreHandle> {

@@ -1,4 +1,5 @@
 import type { LabeledNode } from '../../base/text/net/node-selector.ts'
+import { decryptText, type KeyReader } from '../../store/secrets/records.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { withSelectedHosts } from '../dispatch/rule-selectors.ts'
 import type { NotifierStore } from './notifier-store.ts'
@@ -18,6 +19,11 @@ export class SettingsCache {
     | { readonly text: string; readonly settings: NotifierSettings; readonly turn: number }
     | undefined
   private turns = 0
+  private readonly readKey: KeyReader
+
+  constructor(readKey: KeyReader) {
+    this.readKey = readKey
+  }
 
   get current(): NotifierSettings | undefined {
     return this.latest?.settings
@@ -27,7 +33,7 @@ export class SettingsCache {
   async load(store: SettingsSource, readNodes: NodeReader): Promise<NotifierSettings> {
     const { text, isDrill } = await store.settings()
     const turn = ++this.turns
-    const stored = await parseStoredSettings(text)
+    const stored = await parseStoredSettings(decryptText(this.readKey, 'settings', text))
     const settings = await withSelectedHosts(isDrill ? withoutRemoteReceivers(stored) : stored, readNodes)
     // A slow load must not undo a later one.
     if (!this.latest || turn > this.latest.turn) this.latest = { text, settings, turn }

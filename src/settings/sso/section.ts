@@ -4,7 +4,9 @@ import { randomUUID } from 'node:crypto'
 import { checkProvider } from '../../access/auth/sso/provider.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { parseCertificates } from '../../base/text/net/certificates.ts'
+import { decryptRecord } from '../../store/secrets/records.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
+import { hasLostSecret } from '../framework/lost-secret.ts'
 import { deleteRecord, replaceRecord } from '../framework/server/records.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { SSO_RECORD_NAME, type SsoOptions, type SsoSetting, ssoOptionsSchema, ssoSetting } from './schema.ts'
@@ -30,7 +32,8 @@ export function parseSsoOptions(body: unknown, previous: SsoOptions | undefined)
   }
   if (data.administrators.length + data.operators.length + data.readers.length === 0)
     throw refuse('give the groups of at least one of administrators, operators and readers')
-  const isSameClient = previous?.issuer === data.issuer && previous.clientId === data.clientId
+  const isSameClient =
+    previous?.issuer === data.issuer && previous.clientId === data.clientId && !hasLostSecret(previous)
   const secret =
     data.auth === 'none' ? undefined : (data.secret ?? (isSameClient ? previous.secret : undefined))
   if (secret === undefined && data.auth !== 'none')
@@ -49,8 +52,9 @@ export async function setSso(
   body: unknown,
   by: string,
 ): Promise<{ setting: SsoSetting; isReplacement: boolean }> {
-  const previous = await readNamedRecord(await context.openStore(), ssoSetting, SSO_RECORD_NAME)
-  const options = parseSsoOptions(body, previous)
+  const store = await context.openStore()
+  const previous = await readNamedRecord(store, ssoSetting, SSO_RECORD_NAME)
+  const options = parseSsoOptions(body, previous && decryptRecord(store.readKey, ssoSetting.key, previous))
   await checkProvider(options).catch((error: Error) => Promise.reject(refuse(error.message)))
   const setting = { name: SSO_RECORD_NAME, created: Date.now(), by, ...options, revision: randomUUID() }
   if (!(await replaceRecord(context, ssoSetting, setting, previous)))

@@ -3,7 +3,9 @@ import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
 import type { Credential } from '../../settings/devices/credential.ts'
 import { type Profiles, storedProfileSchema } from '../../settings/devices/profile.ts'
 import type { Device } from '../../settings/devices/schema.ts'
+import { hasLostSecret } from '../../settings/framework/lost-secret.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { decryptText, type SecretStoreHandle } from '../secrets/records.ts'
 
 const parseRecords = <T extends { readonly name: string }>(texts: readonly string[]): T[] =>
   texts.map((text) => JSON.parse(text) as T).sort((a, b) => naturalCompare(a.name, b.name))
@@ -11,34 +13,40 @@ const parseRecords = <T extends { readonly name: string }>(texts: readonly strin
 export const readDevices = async ({ redis, keys }: StoreHandle): Promise<Device[]> =>
   parseRecords(await redis.hvals(keys.devices))
 
-/** Reads secrets. Only cts-auth and the poller may call it, never the code that answers queries. */
+/** Leaves the secrets encrypted. */
 export const readCredentials = async ({ redis, keys }: StoreHandle): Promise<Credential[]> =>
   parseRecords(await redis.hvals(keys.credentials))
 
 /**
  * Reads the records of both hashes as they were at one moment, because an older device with a newer secret
  * could get one that is not meant for it, and the reverse too. The poller's user may not use MULTI.
+ * It decrypts the secrets, so the code that answers queries must not call it.
  */
 export async function readDeviceAndCredentialTexts({
   redis,
   keys,
-}: StoreHandle): Promise<{ devices: string[]; credentials: string[] }> {
+  readKey,
+}: SecretStoreHandle): Promise<{ devices: string[]; credentials: string[] }> {
   for (;;) {
     const [earlier, devices, credentials] = await Promise.all([
       redis.hvals(keys.credentials),
       redis.hvals(keys.devices),
       redis.hvals(keys.credentials),
     ])
-    if (earlier.sort().join() === credentials.sort().join()) return { devices, credentials }
+    if (earlier.sort().join() === credentials.sort().join())
+      return { devices, credentials: credentials.map((text) => decryptText(readKey, 'credentials', text)) }
   }
 }
 
-/** Like readDevices and readCredentials, for a caller that sends a secret to a stored address. */
+/** For a caller that sends a secret to a stored address. It omits the credentials whose secret is lost. */
 export async function readDevicesWithCredentials(
-  store: StoreHandle,
+  store: SecretStoreHandle,
 ): Promise<{ devices: Device[]; credentials: Credential[] }> {
   const { devices, credentials } = await readDeviceAndCredentialTexts(store)
-  return { devices: parseRecords(devices), credentials: parseRecords(credentials) }
+  return {
+    devices: parseRecords(devices),
+    credentials: parseRecords<Credential>(credentials).filter((one) => !hasLostSecret(one)),
+  }
 }
 
 /** Reads the names that no device can have. */

@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { SessionManager } from '../../../src/access/auth/sessions.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { requireSecretsKey } from '../../../src/base/config/secrets-key.ts'
 import { atBreakpoint, enableBreakpoints } from '../../support/breakpoint.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { listLogins, tryLogins } from '../../support/cluster-key.ts'
@@ -72,6 +73,7 @@ test('rotate key revokes the old passwords, their connections and console sessio
   expect(redisConfig).toContain(current.replica)
   expect(redisConfig).not.toContain(createHash('sha256').update(old.sentinel).digest('hex'))
   expect(current.prefix).toBe(old.prefix)
+  for (const server of cluster.servers) expect(requireSecretsKey(server.paths)).toBe(old.secretsKey)
   expect(readFileSync(paths.secrets, 'utf8')).toBe(secretsFile)
   for (const log of [paths.logs['cts-auth'], paths.logs.redis, paths.logs.sentinel])
     for (const secret of [current.key, current.replica, current.sentinel])

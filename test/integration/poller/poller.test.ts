@@ -54,6 +54,7 @@ function createPoller(server: string, finishLogins = async () => {}) {
   const local = { get: async () => handle }
   const poller = new Poller({
     local,
+    readSecretsKey: () => store.secrets.secretsKey,
     link,
     log,
     openSession({ standing }) {

@@ -44,7 +44,7 @@ export function registerBackupRoutes(server: FastifyInstance, deps: BackupRouteD
   serveCommand(server, log, endDrillRoute, (request) => (emit) => endDrill(deps, isConfirmed(request), emit))
   for (const { route, mode } of RESTORE_ROUTES)
     serveCommand(server, log, route, (request) => {
-      const { file, privateKey } = request.input
+      const { file, privateKey, secretsKey } = request.input
       // This process is root, so console users may only restore listed backups, not arbitrary paths.
       if (request.headers.authorization !== undefined && !isListedBackup(paths, file))
         throw new ApiError(apiErrors.create('not-listed'))
@@ -53,6 +53,7 @@ export function registerBackupRoutes(server: FastifyInstance, deps: BackupRouteD
         mode,
         yes: isConfirmed(request),
         ...(privateKey !== undefined && { privateKey }),
+        ...(secretsKey !== undefined && { secretsKey }),
       }
       return (emit, isConnected) => restoreBackup(deps, restore, emit, isConnected)
     })

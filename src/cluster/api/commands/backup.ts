@@ -32,6 +32,7 @@ export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): 
     const bytes = sumFileSizes(history.manifest.files)
     emit(progressSteps.create('history-backed-up', { path: history.directory, bytes }))
   }
+  if (!newest.isEncrypted) emit(progressSteps.create('keep-secrets-key', { path: paths.secretsKey }))
   emit(progressSteps.create('backed-up', { path: newest.path, bytes: newest.bytes }))
   if (succeeded) return EXIT_STATUS.success
   emit(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))

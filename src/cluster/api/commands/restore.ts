@@ -5,8 +5,9 @@ import { changeBlockers } from '../../../base/messages/change-blockers.ts'
 import { RESTORE_REASON_CODES } from '../../../base/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import type { SecretOwner } from '../../../base/messages/lost-secrets.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../base/messages/progress.ts'
-import { RESTORE_ACTIONS } from '../../../base/messages/restore-steps.ts'
+import { RESTORE_ACTIONS, type RestoreAction } from '../../../base/messages/restore-steps.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
@@ -18,11 +19,13 @@ import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import { migrateStore } from '../../../store/migrations/migrate-store.ts'
+import { readLostSecrets } from '../../../store/secrets/read.ts'
 import { readEnrollmentSettings, readNamedRecords } from '../../../store/settings/read.ts'
 import { readReadAccess } from '../../../store/settings/scalar.ts'
 import { parseIdentityFile } from '../../backup/encryption.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
 import { planRestore } from '../../backup/restore-plan.ts'
+import { reencryptBackup } from '../../backup/restore-secrets.ts'
 import { LocalRestoreStaging, stageBackupForRestore, stageDrillEnd } from '../../backup/restore-staging.ts'
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
 import { readBackupSummary, type StoreSummary } from '../../backup/store-summary.ts'
@@ -57,6 +60,13 @@ const MEMORY_PER_UNPACKED_BYTE = 3
 const MAX_MEMORY_FRACTION = 0.95
 /** The settings that make a cluster contact other systems. */
 const CONTACTING_SETTINGS = ['notifier', 'devices', 'probes']
+/** The plan's names of the settings that have secrets and can be restored. */
+const SETTING_BY_SECRET: Readonly<Record<string, string>> = {
+  channel: 'notifier',
+  proxy: 'notifier',
+  credential: 'credentials',
+}
+const TAKING_ACTIONS: readonly RestoreAction[] = ['adopted', 'replaced', 'merged']
 
 interface RestoreDeps extends AdminCommandDeps {
   readonly paths: InstallPaths
@@ -86,9 +96,15 @@ export async function restoreBackup(
   try {
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
+    const { secretsKey } = deps.controller.secrets
     await migrateStore(backup, contents.prefix)
+    const lost = await reencryptBackup(
+      deps.paths,
+      { redis: backup, keys: buildStoreKeys(contents.prefix) },
+      { current: secretsKey, embedded: tempRedis.embeddedKey, givenFile: request.secretsKey },
+    )
     for (const step of buildPlan(deps, contents, master)) emit(step)
-    for (const step of await describeItems(deps, backup, contents, mode)) emit(step)
+    for (const step of await describeItems(deps, backup, contents, mode, lost)) emit(step)
     for (const step of await compareSecuritySettings(deps, backup, contents)) emit(step)
     await history.plan(path, contents.prefix, identities)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
@@ -107,6 +123,8 @@ export async function restoreBackup(
   if (exitStatus !== EXIT_STATUS.success) return exitStatus
   const importExit = await history.awaitImport(deps.self)
   await awaitReplication(deps, id, name, emit)
+  for (const owner of await readLostSecrets(await openLocalStore(deps)))
+    emit(progressSteps.create('secret-lost', owner))
   return importExit
 }
 
@@ -205,6 +223,7 @@ async function describeItems(
   backup: Redis,
   { prefix }: StoreSummary,
   mode: RestoreMode,
+  lost: readonly SecretOwner[],
 ): Promise<ProgressStep[]> {
   const current = { redis: await deps.local.redis(), prefix: deps.controller.secrets.prefix }
   const plan = await planRestore({ current, backup: { redis: backup, prefix }, mode })
@@ -215,6 +234,10 @@ async function describeItems(
     return items.length > 0 ? progressSteps.create('restore-plan', { action, items }) : []
   })
   if (plan.some(({ isPassedOver }) => isPassedOver)) steps.push(progressSteps.create('settings-passed-over'))
+  const taken = lost.filter(({ kind }) =>
+    plan.some(({ name, action }) => name === SETTING_BY_SECRET[kind] && TAKING_ACTIONS.includes(action)),
+  )
+  if (taken.length > 0) steps.push(progressSteps.create('secrets-key-missing', { owners: taken }))
   const goesLive = plan.some(
     ({ name, action }) =>
       CONTACTING_SETTINGS.includes(name) && (action === 'adopted' || action === 'replaced'),

@@ -10,8 +10,9 @@ import {
   type SettingWriteResult,
 } from '../../../settings/framework/setting-writes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
-import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
+import { encryptEdit } from '../../../store/secrets/edits.ts'
+import type { SecretStoreHandle } from '../../../store/secrets/records.ts'
 import { applySettingEdit, isRefusal } from '../../../store/settings/write.ts'
 import { findWritableServer, pollForMaster } from './cluster-poll.ts'
 import type { AdminCommandDeps } from './deps.ts'
@@ -62,7 +63,8 @@ export async function writeSettingLocally<K extends SettingKind>(
 ): Promise<SettingWriteResult<K>> {
   if (needsMigratedStore(kind)) await requireMigratedStore(deps)
   const redis = await deps.local.redisWithLongTimeout()
-  const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
+  const encrypted = encryptEdit(deps.controller.secrets.secretsKey, kind, edit)
+  const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, encrypted)
   if (!isRefusal(result)) await deps.flusher.commit()
   // The control loop applies some scalar settings to Redis and Sentinel.
   if (kind === 'scalar') deps.controller.wakeUp()
@@ -76,8 +78,10 @@ export async function fetchClusterSize({ controller }: Pick<LocalStoreDeps, 'con
 }
 
 /** Returns a handle to the local Redis. Rejects if it is unreachable. */
-export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<StoreHandle> {
-  return { redis: await local.redis(), keys: buildStoreKeys(controller.secrets.prefix) }
+export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<SecretStoreHandle> {
+  const redis = await local.redis()
+  const { prefix, secretsKey } = controller.secrets
+  return { redis, keys: buildStoreKeys(prefix), readKey: () => secretsKey }
 }
 
 /** Sends the results of a command that changed a setting, as JSON lines or text. */

@@ -8,7 +8,7 @@ import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../base/text/net/jump-host.ts'
-import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import type { SecretStoreHandle } from '../../../store/secrets/records.ts'
 import { readCredentials, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import type { NamedSettingRecord } from '../../framework/named-setting.ts'
 import type { EditContext } from '../../framework/server/section.ts'
@@ -147,7 +147,7 @@ export async function acceptJumpHost(
 
 /** Reads a device and its credential from the local replica. Throws ApiError if the device is unknown. */
 export async function requireDevice(
-  store: StoreHandle,
+  store: SecretStoreHandle,
   name: string,
 ): Promise<{ device: Device; credential: Credential | undefined; jumpCredential: Credential | undefined }> {
   const { devices, credentials } = await readDevicesWithCredentials(store)

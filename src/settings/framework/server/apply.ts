@@ -10,6 +10,7 @@ import { toSafeJson } from '../../../base/text/format/json.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { openLocalStore, replyFromLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { requireTokenScope, runTokenChange } from '../../../cluster/api/core/token-change.ts'
+import { decryptHashes } from '../../../store/secrets/records.ts'
 import { readAgentHosts } from '../../../store/settings/devices.ts'
 import {
   type ApplyRequest,
@@ -17,13 +18,14 @@ import {
   formatApplyResult,
   formatDeleteResult,
 } from '../configuration.ts'
+import type { ConfigurationEdit } from '../configuration-edit.ts'
 import { applyConfigurationRoute, configurationByTokenRoute, exportConfigurationRoute } from '../routes.ts'
 import { editSection } from './edit-loop.ts'
 import type { SettingsDeps } from './named-settings.ts'
 import { parseInWorker, rejectMistakes } from './parse-worker.ts'
 import type { ConfigurationPlan } from './plan.ts'
 import { EditConflictError, type EditContext, type PlanInputs, type StoredConfiguration } from './section.ts'
-import { readStoredConfiguration } from './stored-configuration.ts'
+import { listGuards, readStoredConfiguration } from './stored-configuration.ts'
 import type { ConfigurationTask } from './tasks.ts'
 
 /** Fewer than a command has, because planning a large file takes seconds. */
@@ -33,6 +35,8 @@ interface ConfigurationDeps extends SettingsDeps {
   readonly audit: AuditRecorder
   readonly log: Logger
 }
+
+type Guards = ConfigurationEdit['guards']
 
 const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
   parseInWorker<T>('configuration', 'the configuration', JSON.stringify(task)).catch(rejectMistakes)
@@ -50,7 +54,7 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
     const { json, schema } = input
     const format = schema ? 'schema' : json ? 'json' : 'yaml'
     const result = await runTask<{ text: string }>({
-      stored: await readInitialized(deps),
+      stored: (await readInitialized(deps)).stored,
       format,
       isAdministrator: true,
     })
@@ -72,7 +76,7 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
       )
     await requireTokenScope(deps, 'configure', caller.token)
     return runTask({
-      stored: await readInitialized(deps),
+      stored: (await readInitialized(deps)).stored,
       format: schema ? 'schema' : 'json',
       isAdministrator: false,
     })
@@ -80,10 +84,14 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
 }
 
 /** A replica before its first sync would export an empty configuration, which `prune` could then enforce. */
-async function readInitialized(deps: ConfigurationDeps): Promise<StoredConfiguration> {
-  const stored = await readStoredConfiguration(await openLocalStore(deps))
+async function readInitialized(
+  deps: ConfigurationDeps,
+): Promise<{ stored: StoredConfiguration; guards: Guards }> {
+  const store = await openLocalStore(deps)
+  const stored = await readStoredConfiguration(store)
   if (stored.cluster?.id === undefined) throw new ApiError(apiErrors.create('configuration-outdated'))
-  return stored
+  // The master compares what it has stored, so the guards are of the encrypted text.
+  return { stored: decryptHashes(store.readKey, stored), guards: listGuards(stored) }
 }
 
 /** Even a plan without changes goes to the master, which confirms that this server's copy is current. */
@@ -95,10 +103,11 @@ async function applyRequest(
   actor: AuditActor,
 ): Promise<ApplyResult> {
   const agentHosts = [...(await readAgentHosts(await context.openStore()))]
-  const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
+  const { stored, guards } = await readInitialized(deps)
+  const inputs = { ...author, stored, agentHosts, now: Date.now() }
   const plan = await runTask<ConfigurationPlan>({ request, inputs })
   const { result, edit } = plan
-  if (!(await commitPlan(deps, context, plan, actor)))
+  if (!(await commitPlan(deps, context, plan, guards, actor)))
     throw new EditConflictError(apiErrors.create('configuration-outdated'))
   const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
   if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
@@ -110,6 +119,7 @@ async function commitPlan(
   deps: ConfigurationDeps,
   { write }: EditContext,
   { result, edit }: ConfigurationPlan,
+  guards: Guards,
   actor: AuditActor,
 ): Promise<boolean> {
   const recordChanges = (outcome: 'succeeded' | 'unknown') =>
@@ -118,7 +128,7 @@ async function commitPlan(
       describeAppliedChanges(result.dryRun ? [] : result.changes),
     )
   try {
-    if ((await write('configuration', edit)).outcome !== 'OK') return false
+    if ((await write('configuration', { ...edit, guards })).outcome !== 'OK') return false
   } catch (error) {
     // The master may have stored a change that it could not confirm.
     if (!(error instanceof ApiError && error.reason.code === 'nobody-to-keep-it'))

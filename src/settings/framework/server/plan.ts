@@ -16,14 +16,13 @@ import {
   type Section,
 } from './section.ts'
 import { SECTIONS } from './sections.ts'
-import { listGuards } from './stored-configuration.ts'
 
 const FOR_ADMINISTRATORS =
   'an API token cannot change this section. Leave it out, or as an administrator run: netq apply'
 
 export interface ConfigurationPlan {
   readonly result: ApplyResult
-  readonly edit: ConfigurationEdit
+  readonly edit: Omit<ConfigurationEdit, 'guards'>
 }
 
 /** Finds what a request changes, and the edit that does it. Throws ConfigError if anything is invalid. */
@@ -101,7 +100,6 @@ export async function planConfiguration(
   return {
     result: { dryRun, changes: [...changes.values()].flat(), sources: reader.listSources(), held, warnings },
     edit: {
-      guards: listGuards(inputs.stored),
       newDevices: (!dryRun && newDevices) || [],
       calls: dryRun ? [] : calls,
     },

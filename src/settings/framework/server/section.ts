@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { ApiError } from '../../../base/messages/errors.ts'
 import type { MasterForwardDeps, SettingView } from '../../../cluster/api/core/forward-to-master.ts'
-import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import type { SecretStoreHandle } from '../../../store/secrets/records.ts'
 import type { FunctionCall } from '../configuration-edit.ts'
 import { withField } from '../field-errors.ts'
 import type { ScalarSettingName } from '../scalar-settings.ts'
@@ -86,7 +86,7 @@ export interface Section<T = unknown> {
 /** What a command can do while it edits a section. Only edit-loop.ts creates one. */
 export interface EditContext {
   /** Opens the local replica, which may lag behind the master. */
-  openStore(): Promise<StoreHandle>
+  openStore(): Promise<SecretStoreHandle>
   /** Sends a write to the master. */
   write<K extends SettingKind>(kind: K, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
 }

@@ -11,6 +11,7 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
+import { decryptRecord } from '../../../store/secrets/records.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../../framework/server/named-settings.ts'
@@ -22,8 +23,11 @@ interface SsoSettingDeps extends SettingsDeps {
   listServers(): readonly string[]
 }
 
-export const readSsoSetting = async (deps: LocalStoreDeps): Promise<SsoSetting | undefined> =>
-  readNamedRecord(await openLocalStore(deps), ssoSetting, SSO_RECORD_NAME)
+export async function readSsoSetting(deps: LocalStoreDeps): Promise<SsoSetting | undefined> {
+  const store = await openLocalStore(deps)
+  const setting = await readNamedRecord(store, ssoSetting, SSO_RECORD_NAME)
+  return setting && decryptRecord(store.readKey, ssoSetting.key, setting)
+}
 
 /** Registers the routes of `netq set|del|show sso`. */
 export function registerSsoSettingRoutes(server: FastifyInstance, deps: SsoSettingDeps): void {

@@ -42,6 +42,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   ])
     await run('ts01', line)
   const restore = `config ts restore ${listBackups(production.paths)[0]!.path}`
+  const withKey = `secrets-key ${production.paths.secretsKey}`
   expect(await run('ts01', `${restore} drill yes`, 1)).toContain(
     'it has polled devices, notification channels',
   )
@@ -51,7 +52,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
     /behindSeconds/.test(await run('ts02', 'show channels json')),
   )
   const startedAt = Date.now()
-  const plan = await run('ts02', `${restore} drill yes`)
+  const plan = await run('ts02', `${restore} drill ${withKey} yes`)
   expect(plan).toContain(
     'To adopt from the backup: notifier (channel pager), devices (sw1), credentials (campus)',
   )
@@ -84,13 +85,13 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   expect(readFileIfExists(spare.paths.netqConfig) ?? '').not.toContain('pager')
   expect([pager.connections(), packets]).toEqual([0, 0])
 
-  expect(await run('ts02', `${restore} yes`)).toContain(
+  expect(await run('ts02', `${restore} ${withKey} yes`)).toContain(
     'probes (from off to on), alert-severity (from impact to fixed)',
   )
   await until('the channel and the device are contacted', () => pager.connections() > 0 && packets > 0)
 
   await run('ts02', 'del notifier webhook pager')
-  await run('ts02', `${restore} replace-settings yes`)
+  await run('ts02', `${restore} replace-settings ${withKey} yes`)
   await until(
     'the channel is back in netq.yml',
     () => !!readFileIfExists(spare.paths.netqConfig)?.includes('pager'),

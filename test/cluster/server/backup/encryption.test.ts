@@ -6,6 +6,8 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/base/config/secrets.ts'
+import { requireSecretsKey } from '../../../../src/base/config/secrets-key.ts'
+import { buildKeyMember } from '../../../../src/cluster/backup/embedded-key.ts'
 import { listBackups, listPreRestoreCopies } from '../../../../src/cluster/backup/files.ts'
 import { backupRecipientSetting } from '../../../../src/settings/backup-recipients/schema.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -76,7 +78,8 @@ test('with a recipient, new and earlier backups are encrypted, and are listed wi
   expect(listPlaintextFiles()).toEqual([])
   expect(readdirSync(replica.paths.backupTempDir)).toEqual([])
   const [newest, earlier] = listBackups(replica.paths)
-  expect(decryptWithAge(earlier!.path, key).equals(plaintext)).toBe(true)
+  const keyMember = buildKeyMember(requireSecretsKey(replica.paths))
+  expect(decryptWithAge(earlier!.path, key).equals(Buffer.concat([keyMember, plaintext]))).toBe(true)
   expect(spawnSync('gzip', ['--test'], { input: decryptWithAge(newest!.path, key) }).status).toBe(0)
   expect((await ts('show', 'backups')).out).toContain('Encrypted: 2 of 2 files, and the history.')
   expect((await ts('show', 'security')).out).not.toContain('history backups remain')

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import {
   mkdirSync,
@@ -11,9 +12,12 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { writeSecretsKey } from '../../../../src/base/config/secrets-key.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { isAgeRecipient } from '../../../../src/base/text/parse/age-keys.ts'
+import { buildKeyMember, findEmbeddedKey } from '../../../../src/cluster/backup/embedded-key.ts'
 import {
   encryptFile,
   encryptSafetyCopies,
@@ -24,6 +28,7 @@ import { formatBackupName } from '../../../../src/cluster/backup/files.ts'
 import { type AgeKey, decryptWithAge, encryptWithAge, generateAgeKey } from '../../../support/age.ts'
 
 const CHUNK_BYTES = 65_536
+const SECRETS_KEY = '5e'.repeat(32)
 
 let directory: string
 let alice: AgeKey
@@ -48,11 +53,19 @@ test.each([1, CHUNK_BYTES, 5 * CHUNK_BYTES + 1])(
     const content = randomBytes(bytes)
     const path = join(directory, String(bytes))
     writeFileSync(path, content)
-    await encryptFile(path, `${path}.age`, [alice.recipient, bob.recipient])
-    for (const key of [alice, bob]) expect(decryptWithAge(`${path}.age`, key).equals(content)).toBe(true)
+    await encryptFile(path, `${path}.age`, [alice.recipient, bob.recipient], SECRETS_KEY)
+    const withKey = Buffer.concat([buildKeyMember(SECRETS_KEY), content])
+    for (const key of [alice, bob]) expect(decryptWithAge(`${path}.age`, key).equals(withKey)).toBe(true)
     expect((await decrypt(encryptWithAge(content, bob), alice, bob)).equals(content)).toBe(true)
   },
 )
+
+test('gzip skips the secrets key, which only the start of a backup has', () => {
+  const data = gzipSync('the store')
+  const withKey = Buffer.concat([buildKeyMember(SECRETS_KEY), data])
+  expect(execFileSync('gzip', ['-d'], { input: withKey }).toString()).toBe('the store')
+  expect([withKey, data].map(findEmbeddedKey)).toEqual([SECRETS_KEY, undefined])
+})
 
 test('a missing key, a wrong key and a damaged file each have their own error', async () => {
   const encrypted = encryptWithAge(randomBytes(2 * CHUNK_BYTES), alice)
@@ -94,8 +107,11 @@ test('earlier safety copies are encrypted, after an interrupted attempt too, and
   const lines: string[] = []
   const record = (line: string) => void lines.push(line)
   const log = { debug: record, info: record, warning: record, error: record }
+  writeSecretsKey(paths, SECRETS_KEY)
   await encryptSafetyCopies(paths, async () => [alice.recipient], log)
   expect(readdirSync(archive).sort()).toEqual([link, `${name}.age`])
-  expect(decryptWithAge(join(archive, `${name}.age`), alice).toString()).toBe('secrets')
+  expect(decryptWithAge(join(archive, `${name}.age`), alice)).toEqual(
+    Buffer.concat([buildKeyMember(SECRETS_KEY), Buffer.from('secrets')]),
+  )
   expect(lines).toEqual([expect.stringContaining('it remains unencrypted'), 'encrypted 1 earlier backup'])
 })

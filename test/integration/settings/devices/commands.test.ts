@@ -2,7 +2,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { MAX_DEVICES } from '../../../../src/settings/devices/schema.ts'
-import { readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
+import {
+  readCredentials,
+  readDevices,
+  readDevicesWithCredentials,
+} from '../../../../src/store/settings/devices.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { type FakePoller, startFakePoller } from '../../../support/fake-poller.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
@@ -53,7 +57,7 @@ describe('credentials', () => {
     const device = { ...(await readDevices(store.handle))[0]!, created: Date.now() + 3_600_000 }
     await redis.hset(keys.devices, 'sw1', JSON.stringify(device))
     expect((await netq('add credential core snmp-v2c community other')).out).toContain('used by 1 device')
-    expect((await readCredentials(store.handle))[1]).toMatchObject({
+    expect((await readDevicesWithCredentials(store.handle)).credentials[1]).toMatchObject({
       created: device.created + 1,
       login: { community: 'other' },
     })
@@ -71,7 +75,9 @@ describe('credentials', () => {
     const path = join(store.paths.root, 'community')
     writeFileSync(path, '$ecret\n')
     await netq(`add credential campus snmp-v2c community \${file:${path}}`)
-    expect(await readCredentials(store.handle)).toMatchObject([{ login: { community: '$ecret' } }])
+    expect((await readDevicesWithCredentials(store.handle)).credentials).toMatchObject([
+      { login: { community: '$ecret' } },
+    ])
   })
 
   test.each([

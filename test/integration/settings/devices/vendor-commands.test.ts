@@ -10,7 +10,7 @@ import { createLog } from '../../../../src/base/platform/log.ts'
 import type { Vendor } from '../../../../src/collect/vendors/vendor.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { createRequestServer } from '../../../../src/poller/request-server.ts'
-import { readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
+import { readDevices, readDevicesWithCredentials } from '../../../../src/store/settings/devices.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { skipWithout } from '../../../setup/skip.ts'
@@ -173,5 +173,7 @@ test('a private key is read from a file', async () => {
   expect((await addKey(path)).err).toContain('The key is encrypted')
   expect((await addKey(`${path} passphrase sesame`)).status).toBe(0)
   const key = readFileSync(path, 'utf8').trim()
-  expect((await readCredentials(store.handle))[1]).toMatchObject({ login: { key, passphrase: 'sesame' } })
+  expect((await readDevicesWithCredentials(store.handle)).credentials[1]).toMatchObject({
+    login: { key, passphrase: 'sesame' },
+  })
 })

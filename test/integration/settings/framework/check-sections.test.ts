@@ -3,7 +3,10 @@ import { replaceBlueprint } from '../../../../src/settings/blueprint/section.ts'
 import { exportDocument, formatDocument } from '../../../../src/settings/framework/server/document.ts'
 import { editSection } from '../../../../src/settings/framework/server/edit-loop.ts'
 import { planConfiguration } from '../../../../src/settings/framework/server/plan.ts'
-import { readStoredConfiguration } from '../../../../src/settings/framework/server/stored-configuration.ts'
+import {
+  listGuards,
+  readStoredConfiguration,
+} from '../../../../src/settings/framework/server/stored-configuration.ts'
 import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
 import { readBlueprint } from '../../../../src/store/settings/read.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
@@ -56,7 +59,8 @@ async function apply(text: string, prune = false) {
     isAdministrator: true,
   }
   const { result, edit } = await planConfiguration({ file: 'f.yml', text, prune }, inputs)
-  expect(await applySettingEdit(store.handle.redis, 1, 'configuration', edit)).toEqual({ outcome: 'OK' })
+  const guarded = { ...edit, guards: listGuards(inputs.stored) }
+  expect(await applySettingEdit(store.handle.redis, 1, 'configuration', guarded)).toEqual({ outcome: 'OK' })
   return result
 }
 

@@ -12,22 +12,34 @@ import {
   formatDocument,
 } from '../../../../src/settings/framework/server/document.ts'
 import { planConfiguration } from '../../../../src/settings/framework/server/plan.ts'
-import { readStoredConfiguration } from '../../../../src/settings/framework/server/stored-configuration.ts'
+import {
+  listGuards,
+  readStoredConfiguration,
+} from '../../../../src/settings/framework/server/stored-configuration.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { readLimitsWithAuditDays } from '../../../../src/store/read/audit-log.ts'
-import { readAgentHosts, readCredentials, readDevices } from '../../../../src/store/settings/devices.ts'
+import { encryptEdit } from '../../../../src/store/secrets/edits.ts'
+import { decryptHashes, type SecretStoreHandle } from '../../../../src/store/secrets/records.ts'
+import {
+  readAgentHosts,
+  readDevices,
+  readDevicesWithCredentials,
+} from '../../../../src/store/settings/devices.ts'
 import { readIntent, readThresholdRules } from '../../../../src/store/settings/read.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 import { SAMPLE_CONFIGURATION, SAMPLE_SECRETS, toReference } from '../../../support/sample-configuration.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
-let handle: StoreHandle
+let handle: SecretStoreHandle
 
 beforeAll(async () => {
   redis = await startStore()
-  handle = { redis: redis.admin, keys: buildStoreKeys(redis.secrets.prefix) }
+  handle = {
+    redis: redis.admin,
+    keys: buildStoreKeys(redis.secrets.prefix),
+    readKey: () => redis.secrets.secretsKey,
+  }
 })
 afterAll(() => redis.stop())
 
@@ -38,12 +50,26 @@ async function plan(request, isAdministrator = true) {
   const by = isAdministrator ? 'root' : 'token ci on 10.0.0.5'
   const stored = await readStoredConfiguration(handle)
   const hosts = await readAgentHosts(handle)
-  const inputs = { stored, agentHosts: [...hosts], by, now: Date.now(), isAdministrator }
-  return planConfiguration({ file: 'f.yml', ...request }, inputs)
+  const inputs = {
+    stored: decryptHashes(handle.readKey, stored),
+    agentHosts: [...hosts],
+    by,
+    now: Date.now(),
+    isAdministrator,
+  }
+  const { result, edit } = await planConfiguration({ file: 'f.yml', ...request }, inputs)
+  return { result, edit: { ...edit, guards: listGuards(stored) } }
 }
 
 const commit = async ({ edit }) =>
-  (await applySettingEdit(handle.redis, 1, 'configuration', configurationEditSchema.parse(edit))).outcome
+  (
+    await applySettingEdit(
+      handle.redis,
+      1,
+      'configuration',
+      encryptEdit(handle.readKey(), 'configuration', configurationEditSchema.parse(edit)),
+    )
+  ).outcome
 
 async function apply(text, options = {}) {
   const planned = await plan({ text, ...options })
@@ -57,7 +83,8 @@ async function applyAsToken(request) {
   return planned.result
 }
 
-const exportNow = async () => exportDocument(await readStoredConfiguration(handle))
+const exportNow = async () =>
+  exportDocument(decryptHashes(handle.readKey, await readStoredConfiguration(handle)))
 let firstOutput = ''
 
 beforeEach(async () => {
@@ -69,7 +96,8 @@ it('stores every kind of object as its own commands do, and shows no secret', as
   expect(firstOutput).toContain('~ settings flap-hold: 2d -> 1h\n+ limits history-days: 60\n')
   expect(firstOutput).toContain('+ credentials lab\n    type: snmp-v2c\n    community: (hidden)\n')
   expect(firstOutput + JSON.stringify(await exportNow())).not.toContain('sesame')
-  expect((await readCredentials(handle))[0].login.auth).toEqual({
+  expect(JSON.stringify(await readStoredConfiguration(handle))).not.toContain('sesame')
+  expect((await readDevicesWithCredentials(handle)).credentials[0].login.auth).toEqual({
     protocol: 'sha256',
     passphrase: 'sesame-auth',
   })
@@ -244,7 +272,7 @@ describe('a file as people write it', () => {
     await expect(dryRun(toFile(variable), { secrets: [[variable, secret]] })).rejects.toThrow(error)
     const file = `\${file:community}`
     await apply(toFile(file), { secrets: [[file, secret]] })
-    expect(await readCredentials(handle)).toContainEqual(
+    expect((await readDevicesWithCredentials(handle)).credentials).toContainEqual(
       expect.objectContaining({ login: { type: 'snmp-v2c', community: secret } }),
     )
     expect(await apply(await formatDocument(await exportNow()))).toContain('Nothing to change')
