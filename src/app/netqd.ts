@@ -19,7 +19,6 @@ import { loadPeerAccountReader, loadPeerCredentialsReader } from '../base/platfo
 import { toVrfDevice } from '../base/platform/native/vrf.ts'
 import { listenOnPublicSocket } from '../base/platform/net/unix-listen.ts'
 import type { QueryRequest } from '../base/protocol/local-api.ts'
-import { LoginForwarder } from '../query/access/login-forwarder.ts'
 import { ReadAuthorizer } from '../query/access/read-authorizer.ts'
 import { aliveRoute } from '../query/definitions/routes.ts'
 import { MetricsEndpoint } from '../query/metrics/endpoint.ts'
@@ -163,8 +162,7 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
       metrics,
       ctsAuthSocket: paths.ctsAuthSocket,
     })
-    const logins = new LoginForwarder(this.dispatcher.readStore, paths.ctsAuthSocket, log)
-    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, logins.serve(rpc), rest)
+    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, rpc, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
     startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate(), {
       triggers: [httpsServer.certificateFiles],

@@ -32,7 +32,7 @@ import {
 } from '../notifier/status-change-observer.ts'
 import type { NotifierStatus } from '../notifier/status-file.ts'
 import { MasterConnections } from '../notifier/store/master-connections.ts'
-import { type MemberDirectory, readMemberDirectory } from '../notifier/store/member-login.ts'
+import { type MemberDirectory, readMemberDirectory } from '../store/ingest/member-login.ts'
 import {
   NotifierRedisConnections,
   NotifierStore,

@@ -1,25 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+
 import type { Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { createServer } from 'node:tls'
 import { onTestFinished } from 'vitest'
-import { resolvePaths } from '../../src/base/platform/paths.ts'
-import { loadOrCreateTlsIdentity } from '../../src/cluster/pki/identity.ts'
-import { ensureRedisCertificate } from '../../src/cluster/pki/service-certificates.ts'
+import { getRedisKeyPair } from './redis-tls.ts'
 
-let keyPair: { key: Buffer; cert: Buffer } | undefined
-
-/** Returns a key and certificate like those of a server's Redis. */
-export function getFakeRedisKeyPair() {
-  if (keyPair) return keyPair
-  const root = mkdtempSync(join(tmpdir(), 'fake-redis-'))
-  const paths = resolvePaths(root)
-  ensureRedisCertificate(paths, loadOrCreateTlsIdentity(paths))
-  keyPair = { key: readFileSync(paths.storeKey), cert: readFileSync(paths.storeCertificate) }
-  rmSync(root, { recursive: true })
-  return keyPair
-}
+const LOGIN = /^\*3\r\n\$4\r\nAUTH\r\n(?:.*\r\n){4}/i
 
 export type RespValue = string | number | readonly RespValue[]
 
@@ -42,15 +27,17 @@ export async function startFakeRedis(
 ): Promise<ReadonlySet<Socket>> {
   const open = new Set<Socket>()
   let requestCount = 0
-  const server = createServer(getFakeRedisKeyPair(), (socket) => {
+  const server = createServer(getRedisKeyPair(), (socket) => {
     open.add(socket)
     socket.on('close', () => open.delete(socket))
     socket.on('error', () => {})
     socket.on('data', (data) => {
-      // ioredis's HELLO does not consume a reply.
-      const isGreeting = replies.length > 0 && String(data).includes('\r\nhello\r\n')
-      const reply = isGreeting ? encodeReply([]) : replies[Math.min(requestCount++, replies.length - 1)]
-      if (reply !== undefined) socket.write(reply)
+      if (replies.length === 0) return
+      // Neither ioredis's HELLO nor an agent's login consumes a reply.
+      if (String(data).includes('\r\nhello\r\n')) return void socket.write(encodeReply([]))
+      const request = String(data).replace(LOGIN, '')
+      if (request.length < String(data).length) socket.write('+OK\r\n')
+      if (request !== '') socket.write(replies[Math.min(requestCount++, replies.length - 1)]!)
     })
   })
   await new Promise<void>((done) => server.listen(port, address, done))

@@ -58,6 +58,8 @@ export async function startStore({ grantsLogins = true } = {}) {
     return redis
   }
   const as = (login = { username: POLLER_USER, password: derivePollerPassword(secrets) }) => connectAs(login)
+  const connectAsAdmin = () =>
+    connect({ path: paths.redisSocket, login: { username: ADMIN_USER, password: 'none' } })
   let timer: NodeJS.Timeout | undefined
   const stop = async () => {
     clearInterval(timer)
@@ -69,10 +71,7 @@ export async function startStore({ grantsLogins = true } = {}) {
     const answers = async () => {
       let found: Redis | undefined
       await until('Redis responds', async () => {
-        found = await connect({
-          path: paths.redisSocket,
-          login: { username: ADMIN_USER, password: 'none' },
-        })
+        found = await connectAsAdmin()
         open.push(found)
         // Redis accepts a login while it is still loading its data.
         return (await found.ping()) === 'PONG'
@@ -83,8 +82,13 @@ export async function startStore({ grantsLogins = true } = {}) {
     await admin.call('REPLICAOF', 'NO', 'ONE')
     await admin.call('ACL', 'SETUSER', 'default', ...DEFAULT_USER_ACL)
     await loadLuaLibrary(admin, secrets.prefix)
-    let own = await answers()
-    const openAdmin = async () => own
+    let own: Redis | undefined
+    const openAdmin = async () => {
+      if (own?.status === 'ready') return own
+      own = await connectAsAdmin()
+      open.push(own)
+      return own
+    }
     const synchronizer = new AclSynchronizer({ openAdmin, secrets: () => secrets })
     const serveLogins = async () => {
       await grantLogins({ role: 'master' }, openAdmin)
@@ -126,9 +130,8 @@ export async function startStore({ grantsLogins = true } = {}) {
       },
       /** Kills Redis. `start` runs a new one and returns an admin connection. */
       end: () => endChild(child),
-      start: async () => {
+      start: () => {
         child = run()
-        own = await answers()
         return answers()
       },
       /** Returns the notifier's store client. */

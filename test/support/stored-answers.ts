@@ -38,11 +38,14 @@ const GROWING_LISTS = ['limits', 'retention', 'validations', 'tca']
 
 /** What a restore leaves as it is, by docs/operations/backup-restore.md. */
 const NOT_RESTORED = [
-  ...['api-token', 'enrollment', 'read-access', 'store-access', 'clear-text', 'site', 'sso'],
+  ...['api-token', 'enrollment', 'read-access', 'site', 'sso'],
   ...['audit-syslog', 'backup-recipient', 'certificate', 'checks'],
   // The history takes a minute to notice new limits. `show limits` has the same values.
   'retention',
 ].map((name) => respell(`config ts show ${name}`))
+
+/** The changelog lists these settings as deleted. */
+const DELETED_COMMANDS = ['show clear-text', 'show store-access']
 
 /** Returns pairs of a command and a pattern for `toMatchObject`. */
 export function listExpectedAnswers({ tables, history, settings, alerts }, part: 'backup' | 'server') {
@@ -50,6 +53,7 @@ export function listExpectedAnswers({ tables, history, settings, alerts }, part:
   const ignored = [IGNORED_KEYS, isRestore ? IGNORED_AFTER_RESTORE : {}].flatMap(Object.entries)
   return Object.entries({ ...tables, ...history, ...settings, ...(!isRestore && alerts) })
     .map(([command, answer]) => [respell(command), answer])
+    .filter(([command]) => !DELETED_COMMANDS.includes(command))
     .filter(([command]) => !(isRestore && NOT_RESTORED.includes(command)))
     .map(([command, answer]) => {
       const keys = ignored.flatMap(([start, keys]) => (command.startsWith(start) ? keys : []))

@@ -81,7 +81,7 @@ test('a server that only the agents cannot reach fails check cluster, and nothin
 test('a closed port is named, and the reachable replica takes over with a setting that only the other had', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 2 })
-  dropPackets(b, `ip saddr != ${b} tcp dport { 6379, 6380 }`)
+  dropPackets(b, `ip saddr != ${b} tcp dport 6379`)
   await waitForCheck(a, `${b}: blocked from ${a} on port`, `from ${c} on port`, '6379')
   dropPackets(c, `ip saddr ${a} tcp sport 6379`)
   await expectSuccess(netq(a, 'add api-token late'))

@@ -32,7 +32,6 @@ describe('formation', () => {
     expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
     const last = await addServers(names[2]!)
     expect(last).toMatchObject({ status: 0, err: '' })
-    expect(last.out).toMatch(/^Replication .* is not encrypted.*: netq config ts harden$/m)
     expect(last.out).toContain(`HA mode is on: ${a} is the master, ${b} and ${c} are its replicas.`)
     for (const name of names) {
       await until(`${name} shows the same`, async () => {

@@ -41,14 +41,12 @@ const present = (token: string, fields: object = {}) =>
     30_000,
   )
 
-test("the servers' own agents join a hardened cluster with them, and so does a replacement's", async () => {
+test("the servers' own agents join a cluster with closed enrollment, and so does a replacement's", async () => {
   await cluster.start()
   const [first, second, third] = cluster.servers as [LabServer, LabServer, LabServer]
   const agents = cluster.servers.map((server) => startOwnAgent(server))
   for (const agent of agents) await agent.is('connected')
-  // Agents ask for their logins on its port.
-  await first.ensureNetqd()
-  await succeed('ts01', 'config ts harden yes')
+  await succeed('ts01', 'set enrollment token')
   for (const { name } of cluster.servers)
     await succeed(name, `config ts add server ${cluster.addresses.join(' ')}`)
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])

@@ -1,3 +1,4 @@
+import { ANY_CERTIFICATE } from '../../../lab/cluster/store-client.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { MasterLossDetector } from '../../../src/cluster/control/observe/master-loss-detector.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
@@ -57,7 +58,7 @@ test('considers the master down if it refuses connections and the replication li
   const losses: (number | undefined)[] = []
   const detector = new MasterLossDetector({
     localAddress: self,
-    connect: (host) => PingConnection.open({ host, port: REDIS_PORT }, 2000),
+    connect: (host) => PingConnection.open({ host, port: REDIS_PORT, ...ANY_CERTIFICATE }, 2000),
     onLost: (_, silentMs) => losses.push(silentMs),
   })
   onTestFinished(() => detector.stop())

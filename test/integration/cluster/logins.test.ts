@@ -7,7 +7,6 @@ import { deriveAgentLogin } from '../../../src/access/definitions/agent-login.ts
 import { AclSynchronizer } from '../../../src/access/logins/acl-synchronizer.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
-import { probeLocalServices } from '../../../src/cluster/control/observe/local-probe.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession, LoginPendingError } from '../../../src/store/ingest/session.ts'
 import { writeLoginEdit } from '../../../src/store/settings/logins.ts'
@@ -149,8 +148,8 @@ test.each(['leaf1', 'log'])(
     ] as const
     for (const [name, ...args] of attempts)
       await expect(redis.call(name, ...args), name).rejects.toThrow(/^NOPERM/)
-    const other = new IngestSession('', redis, 'leaf10', 'a')
-    await expect(other.hello(Date.now(), { secret: toSecret('leaf10') })).rejects.toThrow(LoginPendingError)
+    const hello = redis.call('FCALL', 'netq_hello', 0, 'leaf10', 'a', 'b', Date.now(), toSecret('leaf10'))
+    await expect(hello).rejects.toThrow(/^NOLOGIN/)
   },
 )
 

@@ -45,7 +45,6 @@ beforeAll(async () => {
   store = await startStore()
   keys = buildStoreKeys(store.secrets.prefix)
   await setMembers(1, 2, 3)
-  await store.admin.hset(keys.cluster, 'store-access', 'enrolled')
 })
 afterAll(() => store.stop())
 

@@ -9,9 +9,7 @@ import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { PeerWriteProbe } from '../../../src/notifier/peer-writes.ts'
-import { NOTIFIER_USER, REDIS_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { logInToMember } from '../../../src/store/ingest/member-login.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
@@ -34,7 +32,7 @@ async function saveMembers(
   const servers = [SELF, peer.address].map((server) => ({ server, role: 'replica', status }))
   probe.updateMembers(
     { self: SELF, formed, servers },
-    { pins: { [peer.address]: pin }, allowsClearText: true },
+    { pins: { [peer.address]: pin } },
   )
   await probe.written
 }
@@ -65,32 +63,6 @@ test.each<[string, Scenario, boolean]>([
   if (fields) await setClusterFields(fields)
   const probe = new PeerWriteProbe({ path, log, readSecrets: () => secrets ?? peer.secrets })
   expect(await probe.findWritesNow()).toEqual(isConfirmed ? { writableSince: 7 } : undefined)
-})
-
-test('without the TLS port, it asks on the port of replication, in clear text only if that is allowed', async () => {
-  const { admin, address, paths, secrets } = peer
-  const setPorts = (port: number, tlsPort: number) => admin.config('SET', 'port', port, 'tls-port', tlsPort)
-  onTestFinished(async () => {
-    await setPorts(0, 0)
-    await setPorts(REDIS_PORT, toTlsPort(REDIS_PORT))
-  })
-  const pins = { [address]: loadOrCreateTlsIdentity(paths).fingerprint }
-  const login = {
-    username: NOTIFIER_USER,
-    password: secrets.notifier,
-    localAddress: undefined,
-    connectMs: 5000,
-  }
-  const ping = async (allowsClearText: boolean) => {
-    const redis = await logInToMember(address, { pins, allowsClearText }, login)
-    return redis.hlen(buildStoreKeys(secrets.prefix).cursors).finally(() => redis.disconnect())
-  }
-  await setPorts(REDIS_PORT, 0)
-  expect(await ping(true)).toBe(0)
-  await setPorts(0, 0)
-  await setPorts(0, REDIS_PORT)
-  expect(await ping(false)).toBe(0)
-  await expect(ping(true)).rejects.toThrow()
 })
 
 test.each([

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { AclSynchronizer } from '../../../src/access/logins/acl-synchronizer.ts'
 import { DeviceAssigner } from '../../../src/cluster/pollers/assigner.ts'
 import { DeviceUnreachableError } from '../../../src/collect/driver.ts'
 import { testDevice } from '../../../src/poller/device-trial.ts'
@@ -121,10 +120,8 @@ test('a poller that stops keeps its sessions and the master until its logins hav
   expect(seen).toEqual([1, 'PONG'])
 })
 
-test('a poller logs in when the store requires it', async () => {
-  await store.admin.hset(handle.keys.cluster, 'id', '', 'store-access', 'enrolled')
-  await new AclSynchronizer({ openAdmin: async () => store.admin, secrets: () => store.secrets }).poll()
-  await expect((await store.as()).scard(handle.keys.hosts)).rejects.toThrow(/^NOPERM/)
+test('a poller logs in, because the store requires it', async () => {
+  await expect((await store.anonymous()).scard(handle.keys.hosts)).rejects.toThrow(/^NOPERM/)
   await handTo(createPoller(A), A)
   expect(await readLog()).toEqual(FIRST_ROWS)
 })

@@ -155,15 +155,11 @@ it('gives a reader neither the settings nor a way to change them', async () => {
   expect((await exportJson()).settings.probes).toBe('off')
 })
 
-it('begins the setup of a new server with hardening, and marks that step as done', async () => {
+it('lists the steps that set up a new server', async () => {
   const { page, errors } = await openSettings()
-  const harden = page.locator('form').getByRole('button', { name: /^Harden/ })
-  await harden.waitFor()
+  await findMark(page, 'Get notified', 'Not done').waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(open)')
-  await harden.click()
-  await findMark(page, 'Harden', 'Done').waitFor()
-  expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(token)')
   expect(errors).toEqual([])
 })
 
@@ -181,6 +177,7 @@ it('offers flow learning with the install line, and takes no for an answer', asy
   await form.getByLabel('Learn flows').uncheck()
   await submit()
   expect((await exportJson()).settings['flow-learning']).toBe('off')
+  expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(token)')
   await openForm()
   await form.getByText('netq set flow-learning on').waitFor()
   expect(await findA11yViolations(page)).toEqual([])

@@ -6,6 +6,7 @@ import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { skip } from '../../setup/skip.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
+import { listTlsSettings } from '../../support/redis-tls.ts'
 import { until } from '../../support/until.ts'
 
 const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')
@@ -66,11 +67,12 @@ test('Redis and netqd connections use the configured VRF, and a missing VRF is r
     ip('-n', node, 'addr', 'add', '10.99.7.2/24', 'dev', `to-${name}`)
     ip('-n', node, 'link', 'set', `to-${name}`, 'up')
     ip('-n', server, 'addr', 'add', `${IPV6_ADDRESS}/64`, 'dev', 'eth0', 'nodad')
-    spawnIn(server, 'redis-server', '--port', String(REDIS_PORT), '--save', '', '--protected-mode', 'no')
+    const tls = listTlsSettings(directory, REDIS_PORT).flatMap((line) => `--${line}`.split(' '))
+    spawnIn(server, 'redis-server', ...tls, '--save', '', '--protected-mode', 'no')
     const netqd = spawnIn(server, process.execPath, CHILD, 'serve', name, join(directory, name))
     await once(netqd.stdout, 'data')
     await until(`Redis in ${name} responds`, async () => {
-      ip('netns', 'exec', server, 'redis-cli', 'set', 'name', name)
+      ip('netns', 'exec', server, 'redis-cli', '--tls', '--insecure', 'set', 'name', name)
       return true
     })
   }

@@ -136,8 +136,8 @@ test('netqd cannot answer on a port of Redis or Sentinel', async () => {
             .on('timeout', () => resolve(port + ' blocked'))
       })
     })
-    Promise.all([6379, 6380, 26379, 26380, 6381].map(attempt)).then((all) => console.log(all.join()) ?? process.exit())`
+    Promise.all([6379, 26379, 6381].map(attempt)).then((all) => console.log(all.join()) ?? process.exit())`
   await expect
     .poll(() => evaluateAsNetqd(script, host))
-    .toBe('6379 blocked,6380 blocked,26379 blocked,26380 blocked,6381 answered')
+    .toBe('6379 blocked,26379 blocked,6381 answered')
 })

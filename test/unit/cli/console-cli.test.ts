@@ -141,11 +141,6 @@ describe('an action', () => {
     expect(daemon.requests[0].body).toEqual({ addresses: ['a', 'b', 'c'], dryRun: true, json: true })
   })
 
-  it('is not done after the dry run of harden', async () => {
-    await startCtsAuth([toStep('harden-plan'), toStep('harden-dry-run')], 0)
-    expect(await runAction('config ts harden', true)).toMatchObject({ outcome: 'previewed' })
-  })
-
   it.each(['decommission leaf01', 'decommission leaf01 yes', 'decommission leaf01 purge'])(
     'is not confirmed by the preview of `%s`',
     async (line) => {

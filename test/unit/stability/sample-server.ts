@@ -124,7 +124,6 @@ export function writeSampleFiles(paths: InstallPaths): void {
     pid: process.pid,
     state: 'connected',
     master: A,
-    secure: true,
     sentence: 'connected',
     updated: now,
     since: now,

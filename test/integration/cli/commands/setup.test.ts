@@ -12,18 +12,15 @@ const URL = 'https://noc.example.net/netq'
 
 let checkout: TestCheckout
 let ctsAuth: FakeDaemon
-let dryRunCodes: string[]
 let failedTestCount: number
 let weaknesses: string[]
 
 /** Returns the text and the exit status of a fake cts-auth. */
-function respond(path: string, body): [string, number] {
+function respond(path: string): [string, number] {
   if (path === '/v1/enrollment/show') return ['{"enrolment":"open"}', 0]
   if (path === '/v1/check') return ['{"state":"in order","exit":0,"reasons":[]}', 0]
   if (path === '/v1/security/show')
     return [JSON.stringify({ findings: weaknesses.map((status) => ({ status })) }), 0]
-  if (body.dryRun)
-    return [dryRunCodes.map((code) => JSON.stringify({ code, sentence: `Step ${code}.` })).join('\n'), 0]
   return path === '/v1/notifier/test' && failedTestCount-- > 0 ? ['The test failed.', 1] : ['Done.', 0]
 }
 
@@ -32,10 +29,9 @@ beforeAll(() => {
 })
 afterAll(() => checkout.remove())
 beforeEach(async () => {
-  dryRunCodes = ['harden-plan', 'enrollment-lockout', 'no-lockouts-found', 'harden-dry-run']
   failedTestCount = 0
-  ctsAuth = await FakeDaemon.listen(resolvePaths(checkout.root).ctsAuthSocket, ({ path, body }, response) => {
-    const [text, exit] = respond(path, body)
+  ctsAuth = await FakeDaemon.listen(resolvePaths(checkout.root).ctsAuthSocket, ({ path }, response) => {
+    const [text, exit] = respond(path)
     response.end(`${text}\n${EXIT_LINE_PREFIX}${exit}\n`)
   })
 })
@@ -62,10 +58,9 @@ async function converse(...dialog: [prompt: string, answer: string][]) {
   return { status: await terminal.exited, output: terminal.output }
 }
 
-it('hardens first by default, and repeats only the question or the step that failed', async () => {
+it('closes enrollment first, and repeats only the question or the step that failed', async () => {
   failedTestCount = 1
   const { status, output } = await converse(
-    ['login? [Y/n]', ''],
     ['Enter to skip):', 'pigeon'],
     ['Enter to skip):', 'webhook'],
     ['URL:', 'noc.example.net'],
@@ -84,7 +79,6 @@ it('hardens first by default, and repeats only the question or the step that fai
   )
   expect(listCommands(output)).toEqual([
     'set enrollment token',
-    'config ts harden yes',
     'add channel webhook webhook-1',
     'test channel webhook-1',
     'add channel slack slack-1',
@@ -98,7 +92,6 @@ it('hardens first by default, and repeats only the question or the step that fai
 
 it('leaves flow learning off if the answer is no', async () => {
   const { status, output } = await converse(
-    ['login? [Y/n]', 'n'],
     ['Enter to skip):', ''],
     ['each other? [y/N]', ''],
     ['in use? [Y/n]', 'n'],
@@ -108,25 +101,24 @@ it('leaves flow learning off if the answer is no', async () => {
   expect([status, listCommands(output)]).toEqual([0, ['set enrollment token', 'setup node']])
 })
 
-it.each(['anonymous-reader', 'readers-unknown'])('does not harden by default after %s', async (code) => {
-  dryRunCodes.splice(2, 0, code)
-  const { status, output } = await converse(['login? [y/N]', ''], ['Enter to skip):', '\x04'])
-  expect(output).toMatch(new RegExp(`Step ${code}\\..*canceled`, 's'))
+it('stops when a question is canceled', async () => {
+  const { status, output } = await converse(['Enter to skip):', '\x04'])
+  expect(output).toContain('canceled')
   expect([status, listCommands(output)]).toEqual([1, ['set enrollment token']])
 })
 
-it('without a terminal, hardens only with the flag, and then before a test that fails', async () => {
+it('without a terminal, asks nothing, and stops at a test that fails', async () => {
   expect(listCommands((await checkout.run(['setup'])).out)).toEqual(['set enrollment token', 'setup node'])
   failedTestCount = 1
-  const { status, out } = await checkout.run(['setup', 'slack', URL, 'probes', 'harden'])
+  const { status, out } = await checkout.run(['setup', 'slack', URL, 'probes'])
   expect([status, listCommands(out)]).toEqual([
     1,
-    ['set enrollment token', 'config ts harden yes', 'add channel slack slack-1', 'test channel slack-1'],
+    ['set enrollment token', 'add channel slack slack-1', 'test channel slack-1'],
   ])
 })
 
 it('refuses an invalid flag before it changes anything', async () => {
-  const { status, err } = await checkout.run(['setup', 'webhook', URL, 'secret', 'short', 'harden', 'yes'])
+  const { status, err } = await checkout.run(['setup', 'webhook', URL, 'secret', 'short', 'yes'])
   expect([status, ctsAuth.requests]).toEqual([1, []])
   expect(err).toMatch(/16 or more characters\. Nothing was changed/)
 })

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { connectRedis } from '../../../../src/store/client/connection.ts'
+import { connect } from '../../../support/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { fetchClusterInfo } from '../../../../src/store/ingest/cluster-info.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -17,8 +17,9 @@ test("a running Redis moves to the server's new address", async () => {
     onTestFinished(() => server.stop())
     await server.start()
     await until(`Redis announces ${host} there`, async () => {
-      const redis = await connectRedis({ host, port: REDIS_PORT, ...LAB_TIMEOUTS })
-      const { servers } = await fetchClusterInfo({ redis, secure: false }).finally(() => redis.disconnect())
+      ;(await connect({ host, port: REDIS_PORT })).disconnect()
+      const redis = await openAdminConnection(server)
+      const { servers } = await fetchClusterInfo(redis).finally(() => redis.disconnect())
       return servers.join() === host
     })
     pids.add((await server.services.running('redis'))?.pid)

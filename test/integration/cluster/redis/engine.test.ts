@@ -36,7 +36,8 @@ async function startEngine(...args) {
   const [host] = freshAddresses()
   mkdirSync(paths.redisData, { recursive: true })
   const config = join(paths.root, 'conf')
-  writeFileSync(config, `bind ${host}\nport 6379\nprotected-mode no\ndir ${paths.redisData}\n`)
+  const socket = join(paths.root, 'sock')
+  writeFileSync(config, `bind ${host}\nport 6379\nprotected-mode no\ndir ${paths.redisData}\nunixsocket ${socket}\n`)
   const child = spawn('redis-server', [config, ...args], { stdio: 'ignore' })
   let redis: Redis
   onTestFinished(async () => {
@@ -45,7 +46,7 @@ async function startEngine(...args) {
     rmSync(paths.root, { recursive: true })
   })
   await until('the engine accepts connections', async () => {
-    redis = await connect({ host, port: 6379 })
+    redis = await connect({ path: socket })
     return true
   })
   return { paths, host, redis, child }

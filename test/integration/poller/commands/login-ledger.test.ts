@@ -1,6 +1,5 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { AclSynchronizer } from '../../../../src/access/logins/acl-synchronizer.ts'
 import { derivePollerPassword } from '../../../../src/base/config/secrets.ts'
 import { LoginRefusedError, LoginWithheldError } from '../../../../src/collect/driver.ts'
 import type { LoginAttempt, LoginStanding } from '../../../../src/poller/commands/login-budget.ts'
@@ -198,13 +197,12 @@ test('a restore keeps the current count', async () => {
   expect(await (await startPoller()).logIn(refuse)).toBe('held')
 })
 
-test('only a poller can change the count, also when the store requires logins', async () => {
+test('only a poller can change the count', async () => {
   const call = async (...args: string[]) => (await store.as()).call('FCALL', 'netq_poller_logins', 0, ...args)
   await expect(call('guess', CREDENTIAL, '[]', '[]')).rejects.toThrow('invalid poller key')
   for (const text of ['[', JSON.stringify(['x'.repeat(5000)])])
     await expect(call(KEY, CREDENTIAL, '[]', text)).rejects.toThrow('malformed login attempts')
-  await store.admin.hset(getKeys().cluster, 'id', '', 'store-access', 'enrolled')
-  await new AclSynchronizer({ openAdmin: async () => store.admin, secrets: () => store.secrets }).poll()
-  await expect(call(KEY, CREDENTIAL)).rejects.toThrow()
+  const anonymous = await store.anonymous()
+  await expect(anonymous.call('FCALL', 'netq_poller_logins', 0, KEY, CREDENTIAL)).rejects.toThrow()
   await useUpBudget(await store.as({ username: POLLER_USER, password: derivePollerPassword(store.secrets) }))
 })

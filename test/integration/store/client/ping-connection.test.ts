@@ -1,3 +1,4 @@
+import { ANY_CERTIFICATE } from '../../../../lab/cluster/store-client.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { PingConnection } from '../../../../src/store/client/ping-connection.ts'
@@ -11,7 +12,7 @@ test('pings a real Redis under its name, with a payload of many packets, until t
   const store = await startStore()
   onTestFinished(store.stop)
   const connection = await PingConnection.open(
-    { host: store.address, port: REDIS_PORT, name: 'probe' },
+    { host: store.address, port: REDIS_PORT, ...ANY_CERTIFICATE, name: 'probe' },
     TIMEOUT_MS,
   )
   expect([await connection!.ping('x'.repeat(9000)), await connection!.ping()]).toEqual(['pong', 'pong'])
@@ -23,7 +24,7 @@ test('pings a real Redis under its name, with a payload of many packets, until t
 test('an error reply proves the path', async () => {
   const [host] = freshAddresses()
   await startFakeRedis(host, REDIS_PORT, '-LOADING Redis is loading the dataset in memory\r\n')
-  const connection = await PingConnection.open({ host, port: REDIS_PORT }, TIMEOUT_MS)
+  const connection = await PingConnection.open({ host, port: REDIS_PORT, ...ANY_CERTIFICATE }, TIMEOUT_MS)
   connection?.close()
   expect(connection?.wasRefused).toBe(true)
 })
@@ -34,5 +35,5 @@ test.each([
 ])('does not open to a server that %s', async (_, replies, timeoutMs) => {
   const [host] = freshAddresses()
   await startFakeRedis(host, REDIS_PORT, ...replies)
-  expect(await PingConnection.open({ host, port: REDIS_PORT }, timeoutMs)).toBeUndefined()
+  expect(await PingConnection.open({ host, port: REDIS_PORT, ...ANY_CERTIFICATE }, timeoutMs)).toBeUndefined()
 })

@@ -37,9 +37,9 @@ function createDialer(
     if (appliedSeq === undefined) throw new Error('no response')
     const cluster = [`${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
     const response = ['OK', String(appliedSeq), ...cluster, '', `${PROTOCOL_VERSION}`, '0 0 0']
-    // A hardened store answers only after a login.
+    // The store answers only after a login.
     const call = async () => (loggedIn.has(connection) ? response : Promise.reject(new Error('NOPERM')))
-    const connection = { redis: { call, disconnect() {} } as never, secure: true }
+    const connection = { redis: { call, disconnect() {} } as never }
     return connection
   }
 }

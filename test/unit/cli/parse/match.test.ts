@@ -216,7 +216,6 @@ describe('completion', () => {
         'cancel',
         'check',
         'del',
-        'harden',
         'notifier',
         'renew',
         'repair',

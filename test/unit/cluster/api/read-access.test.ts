@@ -12,14 +12,12 @@ function createClusterApi(
   local: Partial<ServerReport> = {},
   auditState = {},
   recipients: readonly object[] = [],
-  storeAccess: string | null = null,
 ) {
-  const reports = [B, C].map((ip) => member(ip, { redis: { ...following(A), storeAccess: 'enrolled' } }))
+  const reports = [B, C].map((ip) => member(ip, { redis: following(A) }))
   const fields: Record<string, string | null> = {
     id: 'c',
     format: '2',
     'read-access': readAccess,
-    'store-access': storeAccess,
   }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
@@ -41,7 +39,6 @@ function createClusterApi(
       pollPeers: async () => new Map(reports.map((report) => [report.ip, { report }])),
     },
     local: { redis: async () => store },
-    peers: { listClients: async () => ({}) },
   } as never
   const api = createAdminApi(deps)
   registerScalarSettingRoutes(api, deps)
@@ -57,21 +54,6 @@ function createClusterApi(
       .finally(() => api.close())
   }
 }
-
-it.each([
-  ['enforces it', { storeAccess: 'enrolled' }, false],
-  ['still lets anonymous clients in', { storeAccess: 'enrolled', isStillOpen: true }, true],
-  ['has not received the setting', {}, true],
-] as const)(
-  'store access is confirmed only if each Redis reports it; this one %s',
-  async (_, state, isUnknown) => {
-    const local = { redis: { ...asMaster(), ...state } }
-    const report = await createClusterApi('enrolled', local, {}, [], 'enrolled')('/v1/security/show')
-    expect(
-      report.includes(`UNKNOWN: Store access is set to enrolled, but that is not confirmed on ${A}.`),
-    ).toBe(isUnknown)
-  },
-)
 
 it('the security report covers backups, certificates and the cluster key', async () => {
   const api = createClusterApi('enrolled', {

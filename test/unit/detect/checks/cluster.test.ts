@@ -172,7 +172,7 @@ it.each<[string, Partial<Server>, ReturnType<typeof agent>, string[]]>([
   ],
 ])('an agent that cannot reach %s', async (_, replica, leaf, failed) => {
   const { body, exit } = await check(replica, 'cluster', { json: true }, {}, leaf)
-  const reason = 'cannot be reached by the agent on leaf01: check ports 6379 and 6380'
+  const reason = 'cannot be reached by the agent on leaf01: check port 6379'
   expect(JSON.parse(body).failedNodes).toMatchObject(failed.map((hostname) => ({ hostname, reason })))
   expect(exit).toBe(failed.length)
 })

@@ -1,3 +1,4 @@
+import { ANY_CERTIFICATE } from '../../../../../lab/cluster/store-client.ts'
 import { once } from 'node:events'
 import { createConnection, createServer } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -15,7 +16,7 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 test('a Redis that answers is reachable, even if it denies access', async () => {
-  const target = { host: store.address, port: REDIS_PORT }
+  const target = { host: store.address, port: REDIS_PORT, ...ANY_CERTIFICATE }
   expect(await probePath(target)).toBeUndefined()
   await store.admin.call('ACL', 'SETUSER', 'default', 'off')
   onTestFinished(async () => void (await store.admin.call('ACL', 'SETUSER', 'default', 'on')))
@@ -23,7 +24,7 @@ test('a Redis that answers is reachable, even if it denies access', async () => 
 })
 
 test.each([REDIS_PORT, PEER_PORT])('a closed port %i has no connection', async (port) => {
-  expect(await probePath({ host: freshAddresses()[0], port })).toBe('no-connection')
+  expect(await probePath({ host: freshAddresses()[0], port, ...ANY_CERTIFICATE })).toBe('no-connection')
 })
 
 test('a path that passes only small packets is named as such', async () => {
@@ -34,5 +35,5 @@ test('a path that passes only small packets is named as such', async () => {
   })
   await once(proxy.listen(REDIS_PORT, host), 'listening')
   onTestFinished(() => void proxy.close())
-  expect(await probePath({ host, port: REDIS_PORT })).toBe('large-packets')
+  expect(await probePath({ host, port: REDIS_PORT, ...ANY_CERTIFICATE })).toBe('large-packets')
 })

@@ -1,7 +1,7 @@
 import dns from 'node:dns'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
-import { dialPlaintext } from '../../../../src/store/ingest/dial.ts'
+import { dialLabServer } from '../../../../lab/cluster/store-client.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
@@ -18,7 +18,7 @@ test('reuses one connection to an unresponsive Sentinel, and closes it when the 
   const warnings: string[] = []
   const onWarning = ({ name }: Error) => warnings.push(name)
   process.on('warning', onWarning)
-  const finder = new MasterFinder([a, b, c], REDIS_PORT)
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer)
   const end = Date.now() + 2500
   const errors = new Set<string>()
   // Collect all errors, because an attempt can fail differently when this process is slow.
@@ -37,9 +37,9 @@ test('reuses one connection to an unresponsive Sentinel, and closes it when the 
 test('finds the standalone server after HA was disabled, if standalone servers are allowed', async () => {
   const [a, b, c] = freshAddresses()
   await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, []]))
-  const strictFinder = new MasterFinder([a, b, c], REDIS_PORT)
+  const strictFinder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer)
   await expect(strictFinder.find()).rejects.toThrow(/Sentinel at .* refused the connection/)
-  const lenientFinder = new MasterFinder([a, b, c], REDIS_PORT, undefined, () => true)
+  const lenientFinder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer, () => true)
   await until('the standalone server is found', async () => {
     const { ip, redis } = await lenientFinder.find()
     redis.disconnect()
@@ -56,11 +56,11 @@ test('reports a proxy on the Redis or Sentinel port as another program', async (
     await startFakeRedis(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
   const reason = (port: number) =>
     `${a}:${port} sent a non-Redis reply: another program or a proxy is listening on that port`
-  const found = new MasterFinder([a], REDIS_PORT).find()
+  const found = new MasterFinder([a], REDIS_PORT, dialLabServer).find()
   await expect(found).rejects.toThrow(reason(REDIS_PORT))
-  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherServers('')
+  const { tried } = await new MasterFinder([a], REDIS_PORT, dialLabServer).checkOtherServers('')
   expect(tried[a]?.why).toBe(reason(REDIS_PORT))
-  await expect(new MasterFinder([a, b], REDIS_PORT).find()).rejects.toThrow(
+  await expect(new MasterFinder([a, b], REDIS_PORT, dialLabServer).find()).rejects.toThrow(
     `Sentinel at ${reason(SENTINEL_PORT)}`,
   )
 })
@@ -68,13 +68,13 @@ test('reports a proxy on the Redis or Sentinel port as another program', async (
 test('names an unresponsive endpoint only once in the error', async () => {
   const [a] = freshAddresses()
   await startFakeRedis(a, REDIS_PORT, '')
-  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherServers('')
+  const { tried } = await new MasterFinder([a], REDIS_PORT, dialLabServer).checkOtherServers('')
   expect(tried[a]?.why).toBe(`${a}:${REDIS_PORT} did not respond within 0.8 s`)
 })
 
 test('reports invalid Redis and Sentinel replies', async () => {
   const [a, b, c] = freshAddresses()
-  const finder = new MasterFinder([a, b, c], REDIS_PORT)
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer)
   await startFakeRedis(a, SENTINEL_PORT, encodeReply(['not a\x1b[2J host', '6379']))
   await startFakeRedis(b, SENTINEL_PORT, encodeReply(1))
   expect((await finder.checkOtherServers(c)).agree).toBe(false)
@@ -86,7 +86,7 @@ test('reports invalid Redis and Sentinel replies', async () => {
   const [standalone] = freshAddresses()
   await startFakeRedis(standalone, REDIS_PORT, encodeReply(1), encodeReply([]), encodeReply([['master']]))
   for (let times = 0; times < 3; times++) {
-    const found = new MasterFinder([standalone], REDIS_PORT).find()
+    const found = new MasterFinder([standalone], REDIS_PORT, dialLabServer).find()
     await expect(found).rejects.toThrow(`${standalone}: sent an invalid ROLE reply (`)
   }
 })
@@ -100,9 +100,9 @@ test('reports a hostname that does not resolve, never dials it, and lets the rol
   // A former member claims to be the master too, but has no replica.
   await startFakeRedis(a, REDIS_PORT, encodeReply(['master', 0, []]))
   const dialed = new Set<string>()
-  const dial: typeof dialPlaintext = (endpoint) => {
+  const dial: typeof dialLabServer = (endpoint) => {
     dialed.add(endpoint.host)
-    return dialPlaintext(endpoint)
+    return dialLabServer(endpoint)
   }
   const finder = new MasterFinder([a, b, c], REDIS_PORT, dial, () => true)
   onTestFinished(() => finder.close())
@@ -121,7 +121,7 @@ test('finds a promoted replica while the reported master is unresponsive', async
   for (const server of [a, b, c]) await startFakeRedis(server, SENTINEL_PORT, masterReply)
   // The reported master was restarted and is loading its data.
   const loading = await startFakeRedis(a, REDIS_PORT)
-  const finder = new MasterFinder([a, b, c], REDIS_PORT)
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer)
   await expect(finder.find()).rejects.toThrow(`${a}: ${a}:${REDIS_PORT} has not responded yet`)
   await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, [[c, String(REDIS_PORT), '0']]]))
   const { ip, redis } = await finder.find()
@@ -141,7 +141,7 @@ test('accepts the master that a replica follows without asking Sentinel, and not
   const dialedPorts = new Set<number>()
   const finder = new MasterFinder([a, b, c], REDIS_PORT, (endpoint) => {
     dialedPorts.add(endpoint.port)
-    return dialPlaintext(endpoint)
+    return dialLabServer(endpoint)
   })
   onTestFinished(() => finder.close())
   let found = ''
@@ -167,7 +167,7 @@ test.each([
   const finder = new MasterFinder([a, b, c], REDIS_PORT, async (endpoint) => {
     const isStandby = endpoint.host === b && !dialed.includes(b)
     dialed.push(endpoint.host)
-    return { ...(await dialPlaintext(endpoint)), secure: true, isTrusted: () => isTrusted || !isStandby }
+    return { ...(await dialLabServer(endpoint)), isTrusted: () => isTrusted || !isStandby }
   })
   onTestFinished(() => finder.close())
   const waitForMaster = (expected: string) =>

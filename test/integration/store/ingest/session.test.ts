@@ -6,7 +6,7 @@ import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
 
-/* In clear text, anything may pose as the master. push.test.ts covers the replies of a real one. */
+/* At first contact, anything may pose as the master. push.test.ts covers the replies of a real one. */
 
 /** Opens a session to a fake Redis that sends the given replies. */
 async function openFakeSession(...replies: readonly string[]): Promise<IngestSession> {
