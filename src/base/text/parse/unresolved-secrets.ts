@@ -11,7 +11,7 @@ const UNRESOLVED_FORMS = [
   {
     // `$NAME`, `$(command)`, `%NAME%`, `${NAME}`, `${NAME:-default}`, `{{ name }}`, and `$NAME` in a URL.
     pattern:
-      /^(\$[A-Za-z_]\w*|\$\(.+\)|%\w+%)$|\$\{[\w.]+(:[^{}]*)?\}|\{\{[^{}]+\}\}|^https?:.*[/:=]\$[A-Z_]{2}/,
+      /^(\$[A-Za-z_]\w*|\$\(.+\)|\$\{.*|%\w+%)$|\$\{[\w.]+(:[^{}]*)?\}|\{\{[^{}]+\}\}|^https?:.*[/:=]\$[A-Z_]{2}/,
     problem: 'looks like a variable or a template that was not expanded. Give the secret itself',
   },
 ]

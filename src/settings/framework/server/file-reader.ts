@@ -200,8 +200,6 @@ export class ConfigurationReader {
     const issueCount = this.issues.length
     const value = replaceSecrets(section, written, (key, text) => {
       if (typeof text !== 'string') return text
-      if (text.startsWith('${') && !describeUnresolvedSecret(text))
-        refuse(`write a reference as \${env:NAME} or \${file:PATH}`)
       if (!isSecretReference(text)) return this.checkSecret(section, name, key, text)
       if (this.secrets.has(text)) {
         const secret = this.resolve(text, `${section.key} ${name}`, key)
