@@ -31,6 +31,7 @@ import { isolateMisplacedServer, startAddressChangeCheck } from './cts-auth/misp
 import { createNotifierSettings, type NotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
 import { createRateLimits, startRateLimits } from './cts-auth/rate-limits.ts'
+import { startSecretLoops } from './cts-auth/secrets.ts'
 import { createConsoleSessions } from './cts-auth/sessions.ts'
 import { startStoreWatcher } from './store-watcher.ts'
 
@@ -90,6 +91,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
       triggers: [store.watch((keys) => [keys.control(ssoSetting.key)])],
     })
     startBackupLoops(deps, control, backups)
+    startSecretLoops(deps, control, store)
     startLoop(deps, 'custom check sync', () => customChecks.poll(), {
       triggers: [new FileWatcher(deps.paths.checks), store.watch((keys) => [keys.checks])],
       minPauseMs: BATCH_PAUSE_MS,

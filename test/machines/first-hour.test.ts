@@ -172,7 +172,7 @@ function defineTests() {
     expect(refused.err).toContain('netq config ts del server requires root or membership in the netq group')
     const readable = async (who: string) => {
       const files =
-        '/etc/cts/*.json /etc/cts/identity.key /etc/cts/door/* /etc/cts/run/*.json /etc/netq/netq.yml'
+        '/etc/cts/*.json /etc/cts/identity.key /etc/cts/door/* /etc/cts/key/* /etc/cts/run/*.json /etc/netq/netq.yml'
       return (await root('ts02', `for f in ${files}; do runuser -u ${who} -- test ! -r $f || echo $f; done`))
         .trim()
         .split('\n')
@@ -180,6 +180,7 @@ function defineTests() {
     expect(await readable('netqd')).toEqual([
       '/etc/cts/door/door.pem',
       '/etc/cts/door/generated.pem',
+      '/etc/cts/key/secrets.key',
       '/etc/cts/run/services.json',
       '/etc/netq/netq.yml',
     ])
@@ -194,6 +195,7 @@ function defineTests() {
     }
     expect(await seeing('/etc/cts/run/redis')).toEqual(['netq-redis', 'netq-sentinel'])
     expect(await seeing('/etc/cts/door')).toEqual(['netqd', 'netq-gui'])
+    expect(await seeing('/etc/cts/key')).toEqual(['netqd', 'netq-notifier'])
     // No service may reach hidden files through another's /proc/<pid>/root.
     for (const unit of units) {
       const pid = (of: string) => `$(systemctl show --value --property MainPID ${of})`

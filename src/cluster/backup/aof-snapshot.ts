@@ -10,6 +10,7 @@ import { isRewritingAfterSync } from '../../store/aof/flush.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import { formatEncryptionMark } from '../../store/migrations/migrate-store.ts'
 import { addFormatLabel } from './format-label.ts'
 
 /** Redis may replace the files while they are being opened. */
@@ -104,6 +105,20 @@ export class AofSnapshot {
   /** The offset in the copy at which the increments start. */
   get baseBytes(): number {
     return this.files[0]?.bytes ?? 0
+  }
+
+  /** True if Redis has not rewritten the file since the migration that encrypted the secrets. */
+  async hasClearTextSecrets(prefix: string): Promise<boolean> {
+    const mark = Buffer.from(formatEncryptionMark(prefix))
+    for (const file of this.files.slice(1)) {
+      let tail: Buffer = Buffer.alloc(0)
+      for await (const chunk of stripAofHoles(readChunks(file))) {
+        const bytes = Buffer.concat([tail, chunk])
+        if (bytes.includes(mark)) return true
+        tail = bytes.subarray(-mark.length)
+      }
+    }
+    return false
   }
 
   /** Writes the snapshot compressed and atomically, readable only by its owner and group. */

@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
 import { requireSecretsKey } from '../../base/config/secrets-key.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -13,6 +14,9 @@ import { TempRedis } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */
 const COPY_MEMORY_FACTOR = 1.2
+/** Rewriting a gigabyte takes about 10 s. */
+const REWRITE_TIMEOUT_MS = 60_000
+const REWRITE_POLL_INTERVAL_MS = 1000
 
 interface CopyRequest {
   readonly paths: InstallPaths
@@ -46,7 +50,7 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
   const tempRedis = TempRedis.create(paths)
   let aof: AofSnapshot | undefined
   try {
-    aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
+    aof = await openSnapshot(request)
     const { bytes } = aof
     // Read after the snapshot, so that a replica's first sync cannot bring the data without the setting.
     const recipients = await readBackupRecipients(store, prefix)
@@ -66,6 +70,25 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
     await aof?.close()
     await tempRedis.close()
   }
+}
+
+/** After the migration, it waits for the rewrite that cts-auth starts (clear-text-rewrite.ts). */
+async function openSnapshot({ paths, store, prefix }: CopyRequest): Promise<AofSnapshot> {
+  const deadline = performance.now() + REWRITE_TIMEOUT_MS
+  do {
+    const aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
+    let isUsable = false
+    try {
+      isUsable = !(await aof.hasClearTextSecrets(prefix))
+      if (isUsable) return aof
+    } finally {
+      if (!isUsable) await aof.close()
+    }
+    await delay(REWRITE_POLL_INTERVAL_MS)
+  } while (performance.now() < deadline)
+  throw new Error(
+    'Redis has not rewritten its append-only file, which still has secrets in clear text: check that cts-auth is running, and see cts-redis.log',
+  )
 }
 
 /**

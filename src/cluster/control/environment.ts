@@ -70,5 +70,5 @@ export interface RedisFiles {
   writeSafetyCopy(prefix: string): Promise<string>
   removeSafetyCopy(path: string): void
   /** Converts the data of the running master to the newest format. */
-  migrateStore(prefix: string): Promise<void>
+  migrateStore(prefix: string, secretsKey: string): Promise<void>
 }

@@ -150,7 +150,8 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
     removeSafetyCopy: (path) => removeAsServiceUser(paths, dirname(path)),
-    migrateStore: (prefix) => local.useOwnConnection((admin) => migrateStore(admin, prefix)),
+    migrateStore: (prefix, secretsKey) =>
+      local.useOwnConnection((admin) => migrateStore(admin, prefix, secretsKey)),
   }
 }
 

@@ -112,7 +112,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     const redis = await scratch.load(backup)
     const { prefix, appliedByHost } = await readBackupSummary(redis, backup)
     expect(Object.fromEntries(appliedByHost)).toEqual(captured.marks)
-    await migrateStore(redis, prefix)
+    await migrateStore(redis, prefix, 'ab'.repeat(32))
     const keys = buildStoreKeys(prefix)
     const entries = await readLog(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {

@@ -2,6 +2,8 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import { validateServerList } from '../../../base/config/server-list-validation.ts'
 import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
+import { progressSteps } from '../../../base/messages/progress.ts'
 import type { Logger } from '../../../base/platform/log.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
 import { findListRefusal } from '../../control/decide/server-in-use.ts'
@@ -54,7 +56,12 @@ export function registerMembershipRoutes(server: FastifyInstance, deps: Membersh
   const { log } = deps
   serveCommand(server, log, addServersRoute, async ({ input, body }, reply) => {
     const change = await enterServerList(deps, { ...input, dryRun: Boolean(body.dryRun) }, reply)
-    return (emit, isConnected) => applyServerList(deps, change, emit, isConnected)
+    return async (emit, isConnected) => {
+      const exitStatus = await applyServerList(deps, change, emit, isConnected)
+      if (change.kind === 'formation' && exitStatus === EXIT_STATUS.success)
+        emit(progressSteps.create('keep-secrets-key', { path: deps.paths.secretsKey }))
+      return exitStatus
+    }
   })
   serveCommand(server, log, joinLineRoute, async ({ input: { addresses, forMs } }, reply) => {
     if (forMs > MAX_JOIN_LINE_MS) throw new ApiError(apiErrors.create('join-line-too-long'))

@@ -97,7 +97,7 @@ export async function restoreBackup(
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
     const { secretsKey } = deps.controller.secrets
-    await migrateStore(backup, contents.prefix)
+    await migrateStore(backup, contents.prefix, secretsKey)
     const lost = await reencryptBackup(
       deps.paths,
       { redis: backup, keys: buildStoreKeys(contents.prefix) },

@@ -26,7 +26,7 @@ export class MigrationExecutor {
   /** Runs in the background, because the backup of a gigabyte takes ten seconds. Never rejects. */
   async run(): Promise<void> {
     const { files, log, clock, secrets } = this.deps
-    const { prefix } = secrets()
+    const { prefix, secretsKey } = secrets()
     this.pausedUntil = Number.POSITIVE_INFINITY
     try {
       // The archive keeps only a few copies, so those of repeated attempts would displace all others. That of
@@ -34,7 +34,7 @@ export class MigrationExecutor {
       if (this.failedAttemptBackup) files.removeSafetyCopy(this.failedAttemptBackup)
       const backup = await files.writeSafetyCopy(prefix)
       this.failedAttemptBackup = backup
-      await files.migrateStore(prefix)
+      await files.migrateStore(prefix, secretsKey)
       this.failedAttemptBackup = undefined
       log.info(`migrated the store to format ${STORE_FORMAT_VERSION}; its backup from before is ${backup}`)
       this.problem = undefined

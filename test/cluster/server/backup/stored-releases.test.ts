@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,9 +11,11 @@ import { readSecrets } from '../../../../src/base/config/secrets.ts'
 import { PACKAGE_ROOT } from '../../../../src/base/platform/install-location.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseIdentityFile } from '../../../../src/cluster/backup/encryption.ts'
+import { listBackups } from '../../../../src/cluster/backup/files.ts'
 import { readBackupSummary } from '../../../../src/cluster/backup/store-summary.ts'
 import { TempRedis } from '../../../../src/cluster/backup/temp-redis.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
+import { ENCRYPTED_PREFIX } from '../../../../src/store/secrets/cipher.ts'
 import { discardCluster } from '../../../support/cluster.ts'
 import { fetchRest } from '../../../support/rest.ts'
 import { listExpectedAnswers } from '../../../support/stored-answers.ts'
@@ -93,6 +96,10 @@ describe.each(RECORDED_VERSIONS)('what %s stored', (version) => {
     await lab.startWithHistory()
     await lab.restore(lab.backup, 'replace-settings', 'identity', lab.backupKey)
     await lab.expectAnswers(listExpectedAnswers(recording, 'backup'))
+    expect((await lab.netq('ts01', 'config', 'ts', 'check')).out).not.toContain('is lost')
+    await expect
+      .poll(() => readFileSync(lab.server.paths.netqConfig, 'utf8'))
+      .toContain('sesame-signing-secret')
   })
 
   test('its stopped server is backed up and migrated, and keeps everything', async () => {
@@ -108,6 +115,14 @@ describe.each(RECORDED_VERSIONS)('what %s stored', (version) => {
       expect(await before.redis.hget(buildStoreKeys(before.prefix).cluster, 'format')).toBe('1')
       expect(before.hosts.toSorted()).toEqual(Object.keys(recording.network).toSorted())
     }
+
+    // The migration's backup above is the last one with secrets in clear text.
+    expect(await lab.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({ status: 0 })
+    const after = await lab.loadBackup(listBackups(lab.server.paths)[0].path)
+    const keys = buildStoreKeys(after.prefix)
+    expect(await after.redis.hget(keys.settings, 'text')).toContain(ENCRYPTED_PREFIX)
+    expect(readFileSync(join(after.directory, 'appendonly.aof')).includes('sesame')).toBe(false)
+    expect(spawnSync('grep', ['-rq', 'sesame', lab.server.paths.redisData]).status).toBe(1)
 
     const query = async (token) => (await fetchRest(recording.address, '/api/v1/agents', { token })).status
     await expect.poll(() => query(recording.tokens.api)).toBe(200)
