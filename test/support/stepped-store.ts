@@ -6,6 +6,7 @@ import { FakeClocks } from '../../lab/faults/testbed/clocks.ts'
 import { batchLineEncoders } from '../../src/base/protocol/batch.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { skip } from '../setup/skip.ts'
+import { AGENT_SECRET } from './acceptance.ts'
 import { startStore } from './redis.ts'
 
 const readRealTime = Date.now
@@ -46,7 +47,7 @@ export async function startSteppedStore() {
   const call = (name: string, ...args: (string | number)[]) => redis.call('FCALL', name, 0, ...args)
   let seq = 0
   const send = (payload: string) => call('netq_push', 'leaf01', 'bb', seq, ++seq, trueNow(), '', payload)
-  await call('netq_hello', 'leaf01', 'aa', 'bb', trueNow())
+  await call('netq_hello', 'leaf01', 'aa', 'bb', trueNow(), AGENT_SECRET)
   return {
     handle: { redis, keys: buildStoreKeys(store.secrets.prefix) },
     directory,

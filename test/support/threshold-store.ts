@@ -27,6 +27,7 @@ import {
 } from '../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
+import { AGENT_SECRET } from './acceptance.ts'
 import { encodeHeartbeat } from './heartbeat.ts'
 import { startStore } from './redis.ts'
 
@@ -109,7 +110,7 @@ export async function startThresholdStore() {
       const session = randomBytes(8).toString('hex')
       const call = (name: string, ...args: (string | number)[]) =>
         network.call('FCALL', name, 0, host, ...args)
-      await call('netq_hello', 'aa', session, Date.now())
+      await call('netq_hello', 'aa', session, Date.now(), AGENT_SECRET)
       let seq = 0
       const push = (time: number, lines: string[]) =>
         call('netq_push', session, seq, ++seq, time, '', lines.join('\n'))

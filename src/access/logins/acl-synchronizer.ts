@@ -23,9 +23,10 @@ interface AclSynchronizerDeps {
   secrets(): ClusterSecrets
 }
 
-const formatHashes = (rules: readonly string[]) =>
+/** Lists a user's passwords and read-only keys. Redis keeps its users through an upgrade, which may add keys. */
+const identifyUser = (rules: readonly string[]) =>
   rules
-    .filter((rule) => rule.startsWith('#'))
+    .filter((rule) => /^(#|%R~)/.test(rule))
     .sort()
     .join()
 
@@ -86,11 +87,11 @@ export class AclSynchronizer {
   private async updateUsers(redis: Redis, wanted: ReadonlyMap<string, string[]>): Promise<boolean> {
     const actual = new Map<string, string>()
     for (const line of (await redis.call('ACL', 'LIST')) as string[]) {
-      const [, name = '', ...rules] = line.split(' ')
-      if (name === POLLER_USER || name.startsWith(AGENT_USER_PREFIX)) actual.set(name, formatHashes(rules))
+      const [, name = '', ...rules] = line.split(' (')[0]!.split(' ')
+      if (name === POLLER_USER || name.startsWith(AGENT_USER_PREFIX)) actual.set(name, identifyUser(rules))
     }
     const changed = [...new Set([...actual.keys(), ...wanted.keys()])].filter(
-      (name) => actual.get(name) !== formatHashes(wanted.get(name) ?? []),
+      (name) => actual.get(name) !== identifyUser(wanted.get(name) ?? []),
     )
     if (changed.length === 0) return true
     const commands: string[][] = []

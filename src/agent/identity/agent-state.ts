@@ -3,6 +3,7 @@ import { PinnedServerCertificates } from '../../base/http/pinned-certificates.ts
 import { readFileIfExists, replaceFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { isDefaultHostname } from '../../base/text/net/hostname.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { DialedConnection } from '../../store/ingest/dial.ts'
@@ -93,9 +94,13 @@ export class PersistentAgentState {
     return this.stored.learned.length > 0 ? this.stored.learned : this.configuredServers
   }
 
-  /** The other hostnames under which the servers may know this node. A clone has none. */
+  /**
+   * The other hostnames under which the servers may know this node. A clone has none. A default hostname is a
+   * stopover, which renames nothing.
+   */
   get formerNames(): readonly string[] {
-    return this.stored.names!.hosts.filter((name) => name !== this.options.host)
+    const { host } = this.options
+    return isDefaultHostname(host) ? [] : this.stored.names!.hosts.filter((name) => name !== host)
   }
 
   /** Called when the servers accept the hostname. */
@@ -112,7 +117,7 @@ export class PersistentAgentState {
   /** The node's netqd gets the matching identity, so that both always present the same one. */
   credentials(): AgentCredentials | undefined {
     const credentials = this.secret.credentials()
-    this.nodeIdentity.publish(credentials?.secret)
+    if (credentials) this.nodeIdentity.publish(credentials.secret)
     return credentials
   }
 

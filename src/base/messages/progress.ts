@@ -202,16 +202,26 @@ export const progressSteps = defineCatalog({
   'nobody-asks': defineMessage(
     { hostname: safeTextSchema },
     (f) =>
-      `No agent named ${f.hostname} is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment`,
+      `No agent named ${f.hostname} is unaccepted or waiting for approval. Nothing was changed. To list such agents: netq show enrollment`,
   ),
   'name-to-go': defineMessage(
     {
       hostname: safeTextSchema,
-      fingerprint: optionalField(safeTextSchema),
+      fingerprint: safeTextSchema,
       address: optionalField(safeTextSchema),
     },
     (f) =>
-      `The hostname ${f.hostname} would be reassigned to the pending agent ${f.fingerprint === undefined ? 'that has no secret' : `with fingerprint ${f.fingerprint}`}${f.address === undefined ? '' : ` (self-reported address ${f.address})`}, and the previous agent would be rejected. The stored data is kept until the new agent completes a full sync.`,
+      `The hostname ${f.hostname} would be reassigned to the pending agent with fingerprint ${f.fingerprint}${f.address === undefined ? '' : ` (self-reported address ${f.address})`}, and the previous agent would be rejected. The stored data is kept until the new agent completes a full sync.`,
+  ),
+  'name-contested': defineMessage(
+    { hostname: safeTextSchema, fingerprints: textListSchema },
+    (f) =>
+      `An unaccepted agent reports as ${f.hostname}, and another claims that name; their fingerprints are ${f.fingerprints.join(' and ')}. Nothing was changed for this host. Read the right one on the node with netq config show server, and run: netq accept agent ${f.hostname} fingerprint <fingerprint>`,
+  ),
+  'host-to-accept': defineMessage(
+    { hostname: safeTextSchema, fingerprint: safeTextSchema },
+    (f) =>
+      `${f.hostname} would be accepted, with fingerprint ${f.fingerprint}. It could then query, and take part in probes.`,
   ),
   'hosts-to-come': defineMessage(hosts, (f) => `${formatHosts(f)} would be approved.`),
   'host-to-come': defineMessage(

@@ -15,6 +15,10 @@ export const quotaReasons = defineCatalog({
   bytes: quota(
     (limit) => `its rows have reached the per-host memory limit of ${Math.round(limit / 2 ** 20)} MiB`,
   ),
+  shared: quota(
+    (limit) =>
+      `it is unaccepted, and such hosts have used up the ${Math.round(limit / 2 ** 20)} MiB that they share (netq accept agent <hostname>)`,
+  ),
   changes: quota(
     (limit) => `it exceeds the sustained per-host rate of ${pluralize(limit, 'change')} per second`,
   ),

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { encodeMonitoredAddresses } from '../../agent/definitions/monitored-addresses.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { readAcceptedHosts } from '../../store/read/acceptance.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { MAX_ADDRESSES_PER_NODE } from './endpoints.ts'
@@ -47,7 +48,7 @@ export class AddressPublisher {
 
 async function readAddresses(store: StoreHandle): Promise<Set<string>> {
   const reader = new LocalStoreReader({ get: async () => store })
-  const hostnames = await store.redis.smembers(store.keys.hosts)
+  const hostnames = await readAcceptedHosts(store)
   const addresses = new Set<string>()
   const counts = new Map<string, number>()
   for await (const { hostname, rows } of reader.scan([addressTable.name], hostnames, { ignoresKeys: true })) {

@@ -8,6 +8,7 @@ import {
 } from '../../agent/definitions/probe-assignment.ts'
 import { isRecent } from '../../base/protocol/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { readAcceptedHosts } from '../../store/read/acceptance.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
 import { readIntent } from '../../store/settings/read.ts'
@@ -129,8 +130,10 @@ export class ProbeAssigner {
   }
 }
 
-async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader): Promise<ProbeNode[]> {
-  const hostnames = await redis.smembers(keys.hosts)
+/** An unaccepted host neither probes nor is probed, and the addresses that it claims count for nothing. */
+async function readNodes(store: StoreHandle, reader: LocalStoreReader): Promise<ProbeNode[]> {
+  const { redis, keys } = store
+  const hostnames = await readAcceptedHosts(store)
   const agentAddresses = await runPipelined<string, string | null>(redis, hostnames, (pipeline, host) =>
     pipeline.hget(keys.agent(host), 'address'),
   )

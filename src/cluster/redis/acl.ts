@@ -95,8 +95,8 @@ export const DEFAULT_USER_ACL: readonly string[] = `reset on nopass ${CONNECTION
 
 /** An agent's user can change the keys that end in its hostname, and append to the shared streams. */
 export function buildAgentAcl(prefix: string, hostname: string, passwordHash: string): string[] {
-  const { cluster, probes, owners, log, stats, applied } = buildStoreKeys(prefix)
-  const keys = `~${prefix}d:*:${hostname} %R~${cluster} %R~${probes} %R~${owners} %R~${prefix}d:unaccepted`
+  const { cluster, probes, owners, unaccepted, log, stats, applied } = buildStoreKeys(prefix)
+  const keys = `~${prefix}d:*:${hostname} %R~${cluster} %R~${probes} %R~${owners} %R~${unaccepted}`
   const rights = `reset on #${passwordHash} ${CONNECTION_RIGHTS} ${ROW_COMMANDS} ${keys}`
   return [...rights.split(' '), `(${APPEND_COMMANDS} ~${log} ~${stats} ~${applied})`]
 }

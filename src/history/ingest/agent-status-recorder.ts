@@ -86,7 +86,18 @@ const isStarting = ({ seen, info }: AgentRecord, now: number): boolean =>
   Object.values(info.unreadable ?? {}).some(({ why }) => isNotCollectedYet(why))
 
 function toStoredAgent(
-  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored, outdatedAt }: AgentRecord,
+  {
+    seen,
+    skew,
+    initialized,
+    info,
+    labels,
+    formerName,
+    isAwaitingPoll,
+    isRestored,
+    outdatedAt,
+    unaccepted,
+  }: AgentRecord,
   now: number,
 ): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
@@ -108,6 +119,7 @@ function toStoredAgent(
     ...(outdatedAt !== undefined && { outdatedAt: seen }),
     ...(labels && { labels }),
     ...(formerName && { formerName }),
+    ...(unaccepted && { unaccepted }),
     ...(isSilent ? { seen } : {}),
   }
 }

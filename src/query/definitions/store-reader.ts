@@ -15,6 +15,8 @@ export interface AgentRecord {
   readonly hostname: string
   /** Its hostname before the last rename, by which neighbors and the blueprint may still know it. */
   readonly formerName?: string
+  /** Set for a host that joined without a token. It has no fingerprint while no agent has its name. */
+  readonly unaccepted?: { readonly fingerprint: string | null }
   /** The sequence number of the last applied batch. */
   readonly mark: number
   /** The time of the agent's last contact, by the master's clock. */

@@ -22,7 +22,7 @@ export const enrollmentCommands: AdminCommandSpecs = {
     body: ({ name }) => ({ name }),
   },
   'accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
-    summary: 'Approve the pending agent of a new or reinstalled node to report under this hostname',
+    summary: 'Accept an unaccepted host, or approve the pending agent of a new or reinstalled node',
     values: {
       host: { description: 'hostname, or a pattern such as leaf*', completeFrom: 'asking' },
       'agent-fingerprint': 'agent fingerprint; to display it, run on the node: netq config show server',

@@ -10,9 +10,9 @@ export const enrollmentWriteRoute = {
   request: z.discriminatedUnion('do', [
     z.object({
       do: z.literal('accept'),
-      // `digest` is the SHA-1 of the agent's secret, a prefix of it, or `-` for an agent without a secret.
+      // `digest` is the SHA-1 of the agent's secret, or a prefix of it.
       agents: z
-        .array(z.object({ host: hostname, digest: z.string().regex(/^(-|[0-9a-f]{16,40})$/) }))
+        .array(z.object({ host: hostname, digest: z.string().regex(/^[0-9a-f]{16,40}$/) }))
         .max(MAX_HOSTS_PER_REQUEST)
         .readonly(),
     }),
@@ -23,6 +23,6 @@ export const enrollmentWriteRoute = {
     }),
     z.object({ do: z.literal('del'), name: z.string().max(100) }),
   ]),
-  // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
+  // `changed` lists the hosts that have become polled devices in the meantime.
   response: z.object({ outcome: editOutcomeSchema, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
 }

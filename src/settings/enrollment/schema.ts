@@ -13,8 +13,8 @@ export interface PendingAgent {
   readonly since: number
   /** The time of its last attempt. It retries every 10 s. */
   readonly asked: number
-  /** The SHA-1 of its secret. Agents of protocol 1 have none. */
-  readonly digest?: string
+  /** The SHA-1 of its secret. */
+  readonly digest: string
   /** Its self-reported address, if it sent one. */
   readonly address?: string
 }
@@ -31,8 +31,8 @@ export const enrollmentSetting = defineScalarSetting({
   values: ENROLLMENT_MODES,
   default: 'open',
   commands: {
-    set: 'Set how new hosts enroll: automatically, by token or by approval. Known hosts are unaffected',
-    show: 'Show the enrollment mode and the agents pending approval',
+    set: 'Set how new hosts enroll: as unaccepted, by token or by approval. Known hosts are unaffected',
+    show: 'Show the enrollment mode, the unaccepted hosts and the agents pending approval',
     example: 'approve',
   },
   guide: 'operations/agents.md',

@@ -31,7 +31,7 @@ export function listRestoreItems(): RestoreItem[] {
   return [
     ...declare('replace', 'current state and change log', 'd:*', 'c:observed'),
     ...declare('replace', 'baseline', 'c:baseline'),
-    ...declare('merge', 'hostname ownership', 'd:owners'),
+    ...declare('merge', 'hostname ownership', 'd:owners', 'd:unaccepted'),
     ...declare('merge', 'audit log', 'c:audit:*'),
     ...declare('adopt', 'notifier', 'c:settings'),
     ...declare('adopt', 'devices', 'c:devices'),

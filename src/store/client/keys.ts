@@ -38,6 +38,7 @@ export function buildStoreKeys(prefix: string) {
     cableBalances: (host: string) => `${prefix}d:s:cable-balance:${host}`,
     renames: `${prefix}d:renames`,
     owners: `${prefix}d:owners`,
+    unaccepted: `${prefix}d:unaccepted`,
     logins: `${prefix}d:logins`,
     asking: `${prefix}d:asking`,
     log: `${prefix}d:log`,

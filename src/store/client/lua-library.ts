@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import { CLOCK_SETTLE_MS } from '../../base/platform/clock.ts'
 import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../base/protocol/version.ts'
+import { DEFAULT_HOSTNAMES } from '../../base/text/net/hostname.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import { listRestoreItems, type RestoreItem } from '../../settings/framework/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
@@ -27,6 +28,7 @@ import limits from '../lua/limits.lua'
 import loginRequests from '../lua/login-requests.lua'
 import logins from '../lua/logins.lua'
 import lostChanges from '../lua/lost-changes.lua'
+import migrateAcceptance from '../lua/migrate-acceptance.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import pollers from '../lua/pollers.lua'
@@ -53,7 +55,7 @@ const LUA_MODULES = [
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
-  toBlock(cableBalances),
+  ...[cableBalances, migrateAcceptance].map(toBlock),
 ]
 
 function formatRestoreItem({ key, rule, scalar }: RestoreItem): string {
@@ -86,6 +88,7 @@ export function buildLuaLibrary(prefix: string): string {
     DOCUMENT_BYTES: documentLimits.join(', '),
     SCALAR_SETTINGS: scalarSettings.join(', '),
     RESTORE_ITEMS: listRestoreItems().map(formatRestoreItem).join(', '),
+    DEFAULT_HOSTNAMES: DEFAULT_HOSTNAMES.join(' '),
     TABLES: tableNames.join(', '),
   }
   return LUA_TEMPLATE.replace(/@([A-Z_]+)@/g, (_, name: string) => values[name]!)

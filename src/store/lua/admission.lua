@@ -1,10 +1,10 @@
--- Hostname ownership. A name belongs to the agent whose secret matches the stored SHA-1. See
+-- Hostname ownership and acceptance. A name belongs to the agent whose secret matches the stored SHA-1. See
 -- src/store/lua/README.md.
 
 -- Assumed until an agent has reported its heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
--- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
--- been silent for at least this long (base/protocol/heartbeat-timing.ts).
+-- An agent counts as dead only after it has missed three heartbeats and been silent for at least this long
+-- (base/protocol/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
 -- retried for a minute can be evicted, and it expires after ten (settings/enrollment/schema.ts). Agents
@@ -13,6 +13,7 @@ local MIN_SILENCE_MS = 90000
 -- even a rejected one).
 local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
 local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
+local UNACCEPTED = DATA .. 'unaccepted'
 -- The owner of a polled device's hostname (poller/definitions/poll-status.ts). No digest starts with it.
 local POLLED_OWNER = 'polled'
 
@@ -31,10 +32,9 @@ local function parse_identity(id, secret, address, token, verifiers, next_secret
   if verifiers and (#verifiers ~= 129 or not match(verifiers, '^[0-9a-f]+ [0-9a-f]+$')) then
     return nil, 'invalid login'
   end
-  local digest = secret and redis.sha1hex(next_secret or secret)
   if not address or #address > 45 or not match(address, '^[%x%.:]+$') then address = '-' end
-  return { id = id, digest = digest or '-', address = address, token = token, verifiers = verifiers,
-    replaces = next_secret and redis.sha1hex(secret) }
+  return { id = id, digest = redis.sha1hex(next_secret or secret), address = address,
+    token = token ~= '' and token, verifiers = verifiers, replaces = next_secret and redis.sha1hex(secret) }
 end
 
 -- Reads a host's pending entry: the first and latest attempt, the agent ID and the digest.
@@ -84,71 +84,118 @@ local function record_pending(host, identity, now)
   call('HSET', PENDING, host, concat({ int(since), int(now), identity.id, identity.digest, identity.address }, ' '))
 end
 
--- True if an agent has the hostname, or is approved for it. A host whose agent has no secret has no owner.
+-- True if an agent has the hostname, or is approved for it. A host from store format 1 may have no owner.
 local function is_agent_name(host)
   local owner = call('HGET', OWNERS, host)
   if owner then return owner ~= POLLED_OWNER end
   return call('SISMEMBER', DATA .. 'hosts', host) == 1
 end
 
+local function read_enrollment_mode()
+  return call('HGET', CONTROL .. 'cluster', 'enrollment') or 'open'
+end
+
+-- In the mode `approve`, no token is valid.
+local function is_valid_token(token)
+  local record = token and read_enrollment_mode() ~= 'approve'
+    and call('HGET', CONTROL .. 'enrollment-tokens', redis.sha1hex(token))
+  return record and now_ms() < (decode(record)['until'] or math.huge)
+end
+
+-- Identifies the check of a token. The mark of an unaccepted host holds the last one that failed, because a
+-- logged-in agent may not read the tokens, and must ask for a login again only if that can accept it.
+local function identify_token_check(token)
+  return token and redis.sha1hex(read_enrollment_mode() .. ' ' .. token) or '-'
+end
+
+local function has_unchecked_token(host, token)
+  local checked = token and call('HGET', UNACCEPTED, host)
+  return checked and checked ~= identify_token_check(token)
+end
+
+-- An owner that is shorter than a digest is an operator's approval in advance.
+local function is_owner(owner, digest)
+  return owner and sub(digest, 1, #owner) == owner
+end
+
+-- True if the secret with this digest has the hostname as an accepted host, or is approved for it.
+local function is_accepted(host, digest)
+  local owner = call('HGET', OWNERS, host)
+  return is_owner(owner, digest) and (#owner < 40 or not call('HGET', UNACCEPTED, host))
+end
+
+-- True if the secret is that of a server's own agent. A server can read the whole store anyway.
+local function is_server_agent(digest)
+  for _, record in ipairs(call('HVALS', CONTROL .. 'server-agents')) do
+    if match(record, '^%S+ (%x+)') == digest then return true end
+  end
+end
+
 -- Returns the reason why a new host may not enroll, or nil if it may.
 local function check_enrollment(host, token)
-  local mode = call('HGET', CONTROL .. 'cluster', 'enrollment')
-  if not mode or mode == 'open' then return nil end
+  local mode = read_enrollment_mode()
+  if mode == 'open' or is_valid_token(token) then return nil end
   if mode == 'token' then
-    local record = token and token ~= '' and call('HGET', CONTROL .. 'enrollment-tokens', redis.sha1hex(token))
-    if record and now_ms() < (decode(record)['until'] or math.huge) then return nil end
     return host .. ' is a new host and needs a valid enrollment token: netq config add server <servers> token <token>'
   end
   return host .. ' is a new host and needs approval by an operator'
 end
 
+-- The names of machines that nobody has named yet (base/text/net/hostname.ts).
+local function is_default_hostname(host)
+  return find(' @DEFAULT_HOSTNAMES@ ', ' ' .. host .. ' ', 1, true)
+end
+
 -- Returns the reason why an agent may not use a hostname, or nil if it may.
+-- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
 local function check_ownership(host, identity, previous, owner, now)
-  local is_owner = owner and sub(identity.digest, 1, #owner) == owner
-  -- An owner that is shorter than a digest is an operator's approval in advance.
-  if owner == REVOKED_OWNER or identity.is_revoked and not (is_owner and #owner < 40) then
+  local has_name = is_owner(owner, identity.digest)
+  if owner == REVOKED_OWNER or identity.is_revoked and not (has_name and #owner < 40) then
     return 'access was revoked for ' .. host
-  elseif owner then
-    if is_owner then return nil end
-    return host .. ' belongs to another agent'
-  elseif not previous.id then
+  elseif has_name then
+    return nil
+  elseif not owner and (not previous.id or previous.id == identity.id) then
+    -- Every copy of the store has the ID of a host without an owner, so the enrollment mode applies to it too.
     return check_enrollment(host, identity.token)
-  elseif previous.id == identity.id then
-    -- Every copy of the store has the ID, so it does not earn a login.
-    return identity.wants_login and check_enrollment(host, identity.token) or nil
-  elseif identity.digest ~= '-' then
+  elseif not is_default_hostname(host) or not call('HGET', UNACCEPTED, host) or owner and #owner < 40 then
     return host .. ' belongs to another agent'
   elseif previous.seen and abs(now - previous.seen) < silence_threshold(previous.heartbeat) then
     return 'another agent uses the hostname ' .. host .. ' and was last seen '
       .. floor((now - previous.seen) / 1000) .. ' s ago'
   end
-  -- Whoever takes over a silent name becomes an enrolled host, and may then read.
   return check_enrollment(host, identity.token)
 end
 
--- Grants a hostname and returns nil, or records the agent as pending and returns the error reply. The first
--- secret presented by the name's current holder becomes the owner's. An agent with a default hostname
--- has no secret, and gets NAMEINUSE.
--- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
-local function admit(host, identity, previous, now)
+-- Returns the error reply and records the agent as pending, or returns nil if it may use the hostname.
+local function check_admission(host, identity, previous, now)
   local owner = call('HGET', OWNERS, host)
   if owner == POLLED_OWNER then
     return redis.error_reply('NAMEINUSE ' .. host .. ' is a polled device. To use this agent instead, run on a '
       .. 'telemetry server: netq del device ' .. host)
   end
   local reason = check_ownership(host, identity, previous, owner, now)
-  if reason then
-    record_pending(host, identity, now)
-    local code = identity.digest == '-' and 'NAMEINUSE ' or 'NOTADMITTED '
-    local hint = '. To accept this agent, run on a telemetry server: netq accept agent ' .. host
-    return redis.error_reply(code .. reason .. hint)
-  end
-  if identity.digest ~= '-' and owner ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
+  if not reason then return nil end
+  record_pending(host, identity, now)
+  return redis.error_reply('NOTADMITTED ' .. reason
+    .. '. To accept this agent, run on a telemetry server: netq accept agent ' .. host)
+end
+
+-- Grants a hostname.
+local function admit(host, identity, is_unaccepted)
+  if is_unaccepted then call('HSET', UNACCEPTED, host, identify_token_check(identity.token))
+  else call('HDEL', UNACCEPTED, host) end
+  if call('HGET', OWNERS, host) ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
   set_login(host, identity.verifiers and identity.digest .. ' ' .. identity.verifiers)
   if identity.is_revoked then call('HDEL', REVOKED, host) end
   local entry = read_pending(host)
   if entry and entry.id == identity.id and entry.digest == identity.digest then remove_pending(host) end
+end
+
+-- Accepts the hosts that the secret with this digest owns.
+local function accept_secret(digest)
+  for _, host in ipairs(call('HKEYS', UNACCEPTED)) do
+    if call('HGET', OWNERS, host) == digest then call('HDEL', UNACCEPTED, host) end
+  end
 end
 
 -- An agent whose rename is not granted within this time is a clone, and continues as a new host.

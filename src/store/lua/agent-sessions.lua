@@ -79,9 +79,14 @@ local function claim_host(host, identity, previous, former_names, cluster, now)
     and request_rename(host, identity, former_names, now) then
     return redis.error_reply('RENAMING the host is being renamed')
   end
-  local error_reply = not previous.id and check_new_host_limits(cluster, now) or admit(host, identity, previous, now)
+  local is_unaccepted = not (is_accepted(host, identity.digest) or is_valid_token(identity.token)
+    or identity.wants_login and is_server_agent(identity.digest))
+  local kind = is_unaccepted and 'unaccepted' or 'accepted'
+  local error_reply = check_admission(host, identity, previous, now)
+    or not previous.id and check_new_host_limits(cluster, now, kind)
   if error_reply then return error_reply end
-  if not previous.id then count_new_host(cluster, now) end
+  admit(host, identity, is_unaccepted)
+  if not previous.id then count_new_host(cluster, now, kind) end
   call('SADD', DATA .. 'hosts', host)
 end
 
@@ -97,6 +102,7 @@ local function greet(args, wants_login)
   if not is_id(id) then return refused_error('invalid agent ID') end
   if not is_id(session) then return refused_error('invalid session ID') end
   if not agent_time then return refused_error('invalid agent time: expected milliseconds') end
+  if not args[5] then return no_login_error() end
   local identity, problem = parse_identity(id, args[5], args[6], args[7], args[9], args[10])
   if not identity then return refused_error(problem) end
   identity.wants_login = wants_login
@@ -111,7 +117,8 @@ local function greet(args, wants_login)
     local previous = { id = fields[1], seen = fields[3], heartbeat = fields[5] }
     local error_reply = claim_host(host, identity, previous, former_names, cluster, now)
     if error_reply then return error_reply end
-  elseif former_names or not fields[1] or call('HGET', OWNERS, host) ~= identity.digest then
+  elseif former_names or not fields[1] or call('HGET', OWNERS, host) ~= identity.digest
+    or has_unchecked_token(host, identity.token) then
     return no_login_error()
   end
   open_session(host, id, session, now, agent_time, fields[4], cluster)
@@ -163,16 +170,16 @@ local function refuse_outdated_agent(key, info_text, now)
 end
 
 -- Returns a host's probe assignment (agent/definitions/probe-assignment.ts), or '' if it has this version.
-local function read_probe_assignment(host, version, cluster)
+local function read_probe_assignment(host, version, cluster, is_unaccepted)
   local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
-  local text = is_off and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
+  local text = is_off and 'off' or not is_unaccepted and call('HGET', CONTROL .. 'probes', host) or 'none []'
   return match(text, '^%S+') == version and '' or text
 end
 
 -- Returns the monitored addresses (agent/definitions/monitored-addresses.ts), or '' for this version.
-local function read_monitored_addresses(version)
+local function read_monitored_addresses(version, is_unaccepted)
   local fields = call('HMGET', CONTROL .. 'cluster', 'passive-loss', 'addresses-version')
-  local current = fields[1] == 'off' and 'off' or fields[2] or 'none'
+  local current = fields[1] == 'off' and 'off' or not is_unaccepted and fields[2] or 'none'
   if current == version then return '' end
   if current ~= fields[2] then return current end
   return current .. ' ' .. call('HGET', CONTROL .. 'cluster', 'addresses')
@@ -183,7 +190,7 @@ end
 -- (AgentReportedInfo in query/definitions/store-reader.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
--- addresses, for an agent that has sent their version.
+-- addresses, for an agent that has sent their version. An unaccepted host gets no address in either.
 -- A hello has no protocol version, so it is compared here: every agent sends a heartbeat before any batch.
 -- Errors: FOREIGN if another session writes for the host, or the agent is too old.
 local function agent_heartbeat(_, args)
@@ -205,14 +212,15 @@ local function agent_heartbeat(_, args)
   local is_first = fields[7] or fields[5] == fields[6]
   if info.unacknowledgedBatches == 0 and not is_first then call('HSET', key, 'complete', int(now)) end
   local reply = build_full_reply(tonumber(fields[2] or 0), cluster)
+  local is_unaccepted = args[6] and call('HGET', UNACCEPTED, host)
   if args[6] then
     if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end
-    reply[10] = read_probe_assignment(host, args[5], cluster)
+    reply[10] = read_probe_assignment(host, args[5], cluster, is_unaccepted)
     if call('HGET', CONTROL .. 'cluster', 'flow-learning') == 'on' then reply[11] = 'sockets' end
   end
   if args[7] then
     reply[11] = reply[11] or ''
-    reply[12] = read_monitored_addresses(args[7])
+    reply[12] = read_monitored_addresses(args[7], is_unaccepted)
   end
   return reply
 end

@@ -170,7 +170,7 @@ local function open_writer(name, session)
   for _, tbl in ipairs(call('SMEMBERS', DATA .. 'reading:' .. host)) do active_syncs[tbl] = true end
   local now = now_ms()
   return { host = host, key = key, last_seq = last_seq, shift = shift, cluster = cluster, now = now,
-    now_text = int(now), work = 0, applied = 0, quotas = parse_limits(cluster), usage = load_usage(host, now),
+    now_text = int(now), work = 0, applied = 0, quotas = get_quotas(cluster, host), usage = load_usage(host, now),
     active_syncs = active_syncs, tables = {}, complete = tonumber(fields[4] or '') }
 end
 

@@ -22,6 +22,7 @@ local function remove_host(args, force, revokes)
   call('SREM', DATA .. 'hosts', host)
   revoke_login(host, revokes and call('HGET', OWNERS, host))
   call('HDEL', OWNERS, host)
+  call('HDEL', UNACCEPTED, host)
   -- A member's record keeps it from enrolling its agent again. A former member may, if it returns.
   local server = match(call('HGET', CONTROL .. 'server-hosts', host) or '', '^%S+')
   local members = ' ' .. (call('HGET', CONTROL .. 'cluster', 'servers') or '') .. ' '

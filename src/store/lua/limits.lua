@@ -6,20 +6,28 @@
 -- measurement plus everything received since. Some hosts are measured every second, those near a limit first.
 -- The result is saved in the agent's hash, for the next master and for readers.
 
+-- The retry delay for limits that waiting alone does not lift.
+local RETRY_MS = 5000
+local MAX_TABLE_NAME_BYTES = 40
+local TABLES = { @TABLES@ }
+-- A sample of 100 rows can miss rows above LARGE_ROW_BYTES, so a table that received one is measured in full.
+local LARGE_ROW_BYTES = 8192
+
+-- The rest is in a block, because Lua allows only 200 locals in scope.
+local get_quotas, reset_usage, load_usage, find_exceeded_limit, charge_batch, charge_full_sync, limited_error
+local check_new_host_limits, count_new_host, read_history_days, keep_audit_days
+do
+
 -- Both token buckets hold one minute's allowance, because a full sync arrives as a burst.
 local BURST_MS = 60000
 -- Caps how long a host is throttled for exceeding its fair share of the log before memory ran low.
 local MAX_DEBT_MS = 120000
--- The retry delay for limits that waiting alone does not lift.
-local RETRY_MS = 5000
-local MAX_TABLE_NAME_BYTES = 40
 -- A rejection within this time of the previous one continues the same throttling period.
 local THROTTLE_PERIOD_MS = 60000
 -- Hosts measured per call (queued ones, plus a random selection), and rows sampled per table.
 local MAX_QUEUED_MEASUREMENTS, RANDOM_MEASUREMENTS, SAMPLED_ROWS = 40, 10, 100
--- A sample of 100 rows can miss rows above LARGE_ROW_BYTES, so a table that received one is measured in full.
--- Above SMALL_TABLE_ROWS, that is done for only one host per call.
-local LARGE_ROW_BYTES, SMALL_TABLE_ROWS = 8192, 1000
+-- Above this many rows, a table is measured in full for only one host per call.
+local SMALL_TABLE_ROWS = 1000
 -- After this long without netq_tend, this server was not the master and its usage data is outdated.
 local USAGE_EXPIRY_MS = 5000
 -- A smaller backward clock step is ignored: it delays hosts by no more than this.
@@ -29,7 +37,6 @@ local CLOCK_STEP_MS = 1000
 -- have used up the time budget, further ones wait until the master has been free for twice the time spent.
 -- The time is the larger of the measured duration and an estimate from the per-row costs on an idle machine.
 local LARGE_HOST_ROWS, SYNC_BUDGET_MS, MAX_SYNC_REST_MS, SCAN_US_PER_ROW, DELETE_US_PER_ROW = 1000, 1000, 10000, 0.5, 4
-local TABLES = { @TABLES@ }
 local TOTALS = DATA .. 'totals'
 
 -- Since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest reason.
@@ -37,9 +44,11 @@ local counters = { logged = 0, sampled = 0, refused = 0 }
 -- Usage by host: rows, size, tables ("link route "), when its two buckets will be full again
 -- (changes_full_at, pace_full_at), and the set of tables that received a large row (large_row_tables).
 local usage_by_host = {}
--- The set of hosts to measure; when the new-host bucket will be full again; the time of the last netq_tend;
+-- The set of hosts to measure; when each new-host bucket will be full again; the time of the last netq_tend;
 -- the end of the rest period after full syncs; and the latest clock reading.
-local to_measure, arrivals_full_at, last_tend_at, sync_rest_until, last_clock = {}, 0, 0, 0, 0
+local to_measure, arrivals_full_at, last_tend_at, sync_rest_until, last_clock = {}, {}, 0, 0, 0
+-- The unaccepted hosts as of the last netq_tend: their set, their number and an upper bound of their size.
+local unaccepted = { hosts = {}, count = 0, size = 0 }
 
 local limits_text, limits
 local function parse_limits(cluster)
@@ -47,8 +56,17 @@ local function parse_limits(cluster)
   if text ~= limits_text then
     limits_text, limits = text, {}
     for name, amount in string.gmatch(text, '(%a+)=(%d+)') do limits[name] = tonumber(amount) end
+    limits.unaccepted = { rows = limits.rows, tables = limits.tables, changes = limits.changes, shared = limits.shared,
+      bytes = limits.unacceptedbytes or limits.bytes, fair = limits.unacceptedfair or limits.fair }
+    limits.unaccepted.pace, limits.shared = limits.pace and limits.unaccepted.fair, nil
   end
   return limits
+end
+
+-- Unaccepted hosts have their own shares of the memory and of the log.
+function get_quotas(cluster, host)
+  local quotas = parse_limits(cluster)
+  return unaccepted.hosts[host] and quotas.unaccepted or quotas
 end
 
 -- A token bucket is stored as the time at which it will be full again. Returns that time after a withdrawal.
@@ -57,8 +75,8 @@ local function spend(full_at, now, amount, rate)
 end
 
 -- Resets the usage data of one host, or of all hosts if `host` is nil.
-local function reset_usage(host)
-  if host then usage_by_host[host] = nil else usage_by_host, arrivals_full_at, sync_rest_until = {}, 0, 0 end
+function reset_usage(host)
+  if host then usage_by_host[host] = nil else usage_by_host, arrivals_full_at, sync_rest_until = {}, {}, 0 end
 end
 
 -- Resets usage if the clock stepped back. Otherwise a step of one hour would throttle every host for an hour.
@@ -68,7 +86,7 @@ local function check_clock_step(now)
 end
 
 -- Returns a host's usage. On its first call to this master, starts from the last saved measurement.
-local function load_usage(host, now)
+function load_usage(host, now)
   check_clock_step(now)
   local usage = usage_by_host[host]
   if usage then return usage end
@@ -111,7 +129,7 @@ local function find_new_tables(known, names)
 end
 
 -- Returns the code and value of the limit that a batch would exceed, and the retry delay in ms; nil if none.
-local function find_exceeded_limit(writer, batch, bytes)
+function find_exceeded_limit(writer, batch, bytes)
   local quotas, usage, now = writer.quotas, writer.usage, writer.now
   if quotas.changes and usage.changes_full_at - now > BURST_MS then
     return 'changes', quotas.changes, usage.changes_full_at - now - BURST_MS
@@ -139,11 +157,18 @@ local function find_exceeded_limit(writer, batch, bytes)
     to_measure[writer.host] = true
     if usage.size + bytes > quotas.bytes then return 'bytes', quotas.bytes, RETRY_MS end
   end
+  -- Above their shared quota only the large hosts wait, so that one does not stop the rest. At twice that, all do.
+  if quotas.shared and unaccepted.size + bytes > quotas.shared then
+    to_measure[writer.host] = true
+    if (usage.size + bytes) * unaccepted.count > quotas.shared or unaccepted.size > 2 * quotas.shared then
+      return 'shared', quotas.shared, RETRY_MS
+    end
+  end
 end
 
 -- Charges an applied batch to its host. `work` is in the units of MAX_WORK (batch.lua), and `added` is the
 -- net number of rows added.
-local function charge_batch(writer, batch, bytes, work, added, logged, sampled)
+function charge_batch(writer, batch, bytes, work, added, logged, sampled)
   local quotas, usage = writer.quotas, writer.usage
   if quotas.changes then usage.changes_full_at = spend(usage.changes_full_at, writer.now, work, quotas.changes) end
   -- Charge even while memory is plentiful, so that the heaviest writers are throttled first when it runs low.
@@ -153,6 +178,7 @@ local function charge_batch(writer, batch, bytes, work, added, logged, sampled)
   end
   usage.rows = max(0, usage.rows + added)
   if batch.puts > 0 then usage.size = usage.size + bytes end
+  if batch.puts > 0 and quotas.shared then unaccepted.size = unaccepted.size + bytes end
   if batch.large_row_tables then
     for name in pairs(batch.large_row_tables) do usage.large_row_tables[name] = true end
   end
@@ -160,7 +186,7 @@ local function charge_batch(writer, batch, bytes, work, added, logged, sampled)
 end
 
 -- Charges the time spent on ending a full sync.
-local function charge_full_sync(started, scanned, added)
+function charge_full_sync(started, scanned, added)
   if scanned <= LARGE_HOST_ROWS then return end
   local now = now_ms()
   local duration = max(now - started, (scanned * SCAN_US_PER_ROW - min(0, added) * DELETE_US_PER_ROW) / 1000)
@@ -170,7 +196,7 @@ local function charge_full_sync(started, scanned, added)
 end
 
 -- Returns the LIMITED error for a batch, and records it for operators. The agent keeps the batch and retries.
-local function limited_error(writer, code, limit, wait)
+function limited_error(writer, code, limit, wait)
   -- A brief wait to end a full sync needs no operator attention.
   if code ~= 'readings' then
     local key = agent_key(writer.host)
@@ -182,23 +208,24 @@ local function limited_error(writer, code, limit, wait)
 end
 
 -- Returns a LIMITED error if a new host must retry later, or nil. This stops a client from flooding the host
--- list with fake names.
-local function check_new_host_limits(cluster, now, is_device)
+-- list with fake names. `kind` is accepted, unaccepted or device. Unaccepted hosts are counted separately.
+function check_new_host_limits(cluster, now, kind)
   check_clock_step(now)
   local quotas = parse_limits(cluster)
-  local hosts = tonumber(call('HGET', TOTALS, 'hosts') or 0)
+  local hosts = call('HLEN', UNACCEPTED)
+  if kind ~= 'unaccepted' then hosts = (call('HGET', TOTALS, 'hosts') or 0) - hosts end
   local code = quotas.hosts and hosts >= quotas.hosts and 'hosts'
-    or not is_device and quotas.arrivals
-    and spend(arrivals_full_at, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
+    or kind ~= 'device' and quotas.arrivals
+    and spend(arrivals_full_at[kind] or 0, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
   if not code then return end
   counters.refused, counters.last_rejection = counters.refused + 1, code .. ' ' .. int(now)
   return redis.error_reply(format('LIMITED %s %d %d new hosts are not being accepted now', code, quotas[code], RETRY_MS))
 end
 
 -- Counts a newly admitted host. Agents that are pending approval do not count.
-local function count_new_host(cluster, now, is_device)
+function count_new_host(cluster, now, kind)
   local quotas = parse_limits(cluster)
-  if quotas.arrivals and not is_device then arrivals_full_at = spend(arrivals_full_at, now, 60, quotas.arrivals) end
+  if quotas.arrivals then arrivals_full_at[kind] = spend(arrivals_full_at[kind] or 0, now, 60, quotas.arrivals) end
   call('HSET', TOTALS, 'hosts', int((call('HGET', TOTALS, 'hosts') or 0) + 1))
 end
 
@@ -229,9 +256,18 @@ local function measure(host)
   if fields[3] ~= int(rows) or fields[4] ~= int(size) then call('HSET', key, 'rows', int(rows), 'size', int(size)) end
 end
 
+local function count_unaccepted(now)
+  unaccepted = { hosts = {}, count = 0, size = 0 }
+  for _, host in ipairs(call('HKEYS', UNACCEPTED)) do
+    unaccepted.hosts[host], unaccepted.count = true, unaccepted.count + 1
+    unaccepted.size = unaccepted.size + load_usage(host, now).size
+  end
+end
+
 -- netq_tend limits
 -- Called every second by the master's cts-auth. Activates the limits ("rows=100 changes=50 ...") and measures
--- hosts. Returns the bytes written to the log and to the statistics since the last call, and the host count.
+-- hosts. Returns the bytes written to the log and to the statistics since the last call, the number of hosts,
+-- and how many of those are unaccepted.
 local function tend(_, args)
   local hosts, now = call('SCARD', DATA .. 'hosts'), now_ms()
   if now - last_tend_at > USAGE_EXPIRY_MS then reset_usage() end
@@ -242,7 +278,7 @@ local function tend(_, args)
   -- Refill a bucket when its limit changes, so that raising a limit takes effect immediately.
   local old_limits = limits or {}
   local new_limits = parse_limits({ false, false, false, false, args[1] })
-  if old_limits.arrivals ~= new_limits.arrivals then arrivals_full_at = 0 end
+  if old_limits.arrivals ~= new_limits.arrivals then arrivals_full_at = {} end
   if old_limits.changes ~= new_limits.changes then
     for _, usage in pairs(usage_by_host) do usage.changes_full_at = 0 end
   end
@@ -259,19 +295,20 @@ local function tend(_, args)
     to_measure[host] = nil
   end
   for _, host in ipairs(call('SRANDMEMBER', DATA .. 'hosts', RANDOM_MEASUREMENTS)) do measure(host) end
-  local reply = { int(counters.logged), int(counters.sampled), int(hosts) }
+  count_unaccepted(now)
+  local reply = { int(counters.logged), int(counters.sampled), int(hosts), int(unaccepted.count) }
   counters = { logged = 0, sampled = 0, refused = 0 }
   return reply
 end
 
 -- `control` is the prefix of the current or of the staged control keys.
-local function read_history_days(control)
+function read_history_days(control)
   return tonumber(call('HGET', control .. 'limits', 'past-days') or @HISTORY_DAYS@)
 end
 
 -- Until the limit audit-days is stored, it equals the history's retention. Whatever changes that retention
 -- calls this afterward with the previous one, so that a shorter history never shortens the audit log.
-local function keep_audit_days(days)
+function keep_audit_days(days)
   if days > read_history_days(CONTROL) then call('HSETNX', CONTROL .. 'limits', 'audit-days', int(days)) end
 end
 
@@ -287,3 +324,5 @@ end
 
 register_for_servers('netq_tend', tend, 'allow-oom')
 register_for_servers('netq_limit', set_limit, 'allow-oom')
+
+end

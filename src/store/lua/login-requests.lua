@@ -32,13 +32,13 @@ local function needs_login(reply)
   return reply.err and sub(reply.err, 1, 8) == 'NOLOGIN '
 end
 
--- netq_hello host id session agent-time [secret [address [token [former-names [verifiers [next-secret]]]]]]
+-- netq_hello host id session agent-time secret [address [token [former-names [verifiers [next-secret]]]]]
 -- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
 -- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
 -- number is final. `address` is self-reported by the agent. `verifiers` become its login (logins.lua), and
 -- `next-secret` replaces its secret.
 -- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
--- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
+-- Errors: NOTADMITTED (NAMEINUSE for a polled device) if it may not use the name; LIMITED code limit ms
 -- if a new host must retry later; RENAMING while the host of one of its former names is being renamed;
 -- NOLOGIN if the connection's user may not do what the hello needs, which asks for a login.
 local function hello(_, args)
@@ -122,6 +122,7 @@ end
 local function record_server_agent(_, args)
   call('HSET', SERVER_AGENTS, args[1], args[2])
   local digest, departed, hosts = match(args[2], '^%S+ (%x+)'), call('HGETALL', DEPARTED), {}
+  accept_secret(digest)
   for i = 1, #departed, 2 do
     local host = departed[i]
     if departed[i + 1] == args[1] .. ' ' .. digest and call('HGET', OWNERS, host) == REVOKED_OWNER then
@@ -141,6 +142,7 @@ local function enroll_server_agent(_, args)
   local host, digest, owner = args[1], args[2], args[4]
   if (call('HGET', OWNERS, host) or '') ~= owner then return 0 end
   call('HSET', CONTROL .. 'server-hosts', host, args[3])
+  call('HDEL', UNACCEPTED, host)
   if owner == digest then return 0 end
   set_login(host, nil)
   call('HSET', OWNERS, host, digest)

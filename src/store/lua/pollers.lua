@@ -104,9 +104,9 @@ local function poller_hello(_, args)
   local cluster, now = read_cluster(), now_ms()
   local fields = call('HMGET', agent_key(host), 'id', 'mark', 'shift')
   -- An operator has added the device, so the rate of new hosts is not limited.
-  local error_reply = check_fence(cluster) or not fields[1] and check_new_host_limits(cluster, now, true)
+  local error_reply = check_fence(cluster) or not fields[1] and check_new_host_limits(cluster, now, 'device')
   if error_reply then return error_reply end
-  if not fields[1] then count_new_host(cluster, now, true) end
+  if not fields[1] then count_new_host(cluster, now, 'device') end
   call('SADD', DATA .. 'hosts', host)
   open_session(host, args[5], args[6], now, time, fields[3], cluster)
   return build_full_reply(tonumber(fields[2] or 0), cluster)

@@ -31,10 +31,11 @@
 |                          |        | former renamed        | its previous hostname, and when that changed
 | DATA renames             | HASH   | <host>                | requested: "<new name> <since> <last try> <SHA-1>"
 | DATA owners              | HASH   | <host>                | SHA-1 of its agent's secret, or an approved prefix
+| DATA unaccepted          | HASH   | <host>                | its last failed check of a token, or - (admission.lua)
 | DATA logins              | HASH   | <host>                | "<owner> <password's SHA-256> <read key's SHA-256>"
 |                          |        |                       | the empty field has the time of the last change
 | DATA asking              | HASH   | <host>                | pending: "<since> <last try> <id> <SHA-1> <address>"
-|                          |        |                       | - stands for a missing SHA-1 or address
+|                          |        |                       | - stands for a missing address
 | DATA asking-n            | HASH   | n swept               | the number of pending agents, and the last sweep
 | DATA s:<table>:<host>    | HASH   | <row key>             | "<received> <changed> <row as the agent sent it>"
 | DATA s:cable-balance:<h> | HASH   | <row key>             | the same, but written by the notifier

@@ -48,12 +48,13 @@ local function move_host(keys, args)
   local from, to, now = args[1], args[2], int(now_ms())
   local wanted, since, digest = match(call('HGET', RENAMES, from) or '', '^(%S+) (%d+) %d+ (%x+)$')
   local id, seen, seq = unpack(call('HMGET', agent_key(from), 'id', 'seen', 'mark'))
-  local owner, holder = call('HGET', OWNERS, to), call('HGET', agent_key(to), 'id')
+  local owner, fields = call('HGET', OWNERS, to), call('HMGET', agent_key(to), 'id', 'seen', 'heartbeat')
+  local holder = { id = fields[1], seen = fields[2], heartbeat = fields[3] }
   -- After the wait, the agent reports as a new host, whose acknowledged rows the old ones must not replace.
   if wanted ~= to or abs(now - since) >= RENAME_WAIT_MS
     or not id or seen - since > 0 or check_fence(read_cluster())
     or (call('HGET', OWNERS, from) or digest) ~= digest
-    or (owner or holder) and check_ownership(to, { id = id, digest = digest }, { id = holder }, owner)
+    or (owner or holder.id) and check_ownership(to, { id = id, digest = digest }, holder, owner, now_ms())
     or (call('HGET', CONTROL .. 'labels', 'revision') or '') ~= args[3] then
     return 'STALE'
   end
@@ -62,8 +63,9 @@ local function move_host(keys, args)
   local outcome = #edit > 1 and edit_baseline(keys, edit) or 'OK'
   if outcome ~= 'OK' then return outcome end
   if args[5] ~= '' then replace_labels(keys, { args[3], args[4], args[5] }) end
+  local mark = not is_accepted(to, digest) and call('HGET', UNACCEPTED, from)
   -- The agent had this name before, or was approved as the replacement of the node that had it.
-  if holder then remove_host(list_host_tables(to), true) end
+  if holder.id then remove_host(list_host_tables(to), true) end
   local tables = list_host_tables(from)
   for _, kind in ipairs({ 'agent:', 'reading:', 'samples:' }) do move_key(DATA .. kind, from, to) end
   remove_host({ from }, true)
@@ -73,6 +75,7 @@ local function move_host(keys, args)
   end
   call('SADD', DATA .. 'hosts', to)
   call('HSET', OWNERS, to, digest)
+  if mark then call('HSET', UNACCEPTED, to, mark) else call('HDEL', UNACCEPTED, to) end
   call('HSET', agent_key(to), 'former', from, 'renamed', now, 'seen', now, 'heard', read_cluster()[7] or '')
   call('HDEL', RENAMES, from)
   move_probes(from, to)

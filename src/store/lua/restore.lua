@@ -97,6 +97,35 @@ local function mark_hosts_restored(now)
   end
 end
 
+-- Lists the current hosts and approvals, each with its owner and its mark as unaccepted.
+local function read_claims()
+  local claims = {}
+  for _, hosts in ipairs({ call('SMEMBERS', DATA .. 'hosts'), call('HKEYS', OWNERS) }) do
+    for _, host in ipairs(hosts) do
+      claims[host] = { owner = call('HGET', OWNERS, host), mark = call('HGET', UNACCEPTED, host) }
+    end
+  end
+  return claims
+end
+
+-- Puts the claims from before the restore over the restored ones. An unaccepted host yields to an accepted one
+-- of the backup, as on a rebuilt cluster that agents have reached first, unless that one was revoked since.
+local function merge_claims(claims)
+  local revoked = {}
+  for _, digest in ipairs(call('HVALS', REVOKED)) do revoked[digest] = true end
+  for host, claim in pairs(claims) do
+    local saved, owner = call('HGET', OWNERS, host), claim.owner
+    if claim.mark and owner and #owner == 40 and saved and #saved == 40 and not revoked[saved]
+      and is_accepted(host, saved) then
+      if saved ~= owner then set_login(host, nil) end
+    else
+      if owner then call('HSET', OWNERS, host, owner) else call('HDEL', OWNERS, host) end
+      if claim.mark and is_agent_name(host) then call('HSET', UNACCEPTED, host, claim.mark)
+      else call('HDEL', UNACCEPTED, host) end
+    end
+  end
+end
+
 -- Applies the revocations to the restored hosts. A revoked secret may own other names in the backup, and the
 -- backup's revocations may be of agents that have since been accepted again.
 local function reconcile_revocations()
@@ -139,7 +168,7 @@ local function take_audit_days(control)
 end
 
 -- Replaces the agents' data and the servers' observations with the staged keys, and treats every other key by
--- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill
+-- its rule. The owners of accepted hosts stay. Counters and log IDs never move backward. A drill
 -- begins in the same call that brings its settings, so nothing can act on them first.
 local function swap(id, name)
   local cluster = CONTROL .. 'cluster'
@@ -147,7 +176,7 @@ local function swap(id, name)
   if mode == 'end-drill' then discard_drill(id) end
   local log = last_id(DATA .. 'log')
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
-  local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
+  local claims = read_claims()
   local rules = index_rules()
   -- No restore lowers audit-days, so it is held back while the other limits are adopted or replaced.
   local own_audit_days = take_audit_days(CONTROL)
@@ -156,7 +185,7 @@ local function swap(id, name)
   prepare_devices(mode ~= 'data')
   reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
-    if key == OWNERS or not rules['d:' .. sub(key, #DATA + 1)] then call('UNLINK', key) end
+    if (rules['d:' .. sub(key, #DATA + 1)] or 'merge') == 'merge' then call('UNLINK', key) end
   end
   keep_alerts()
   advance_alert_ids(id)
@@ -178,8 +207,7 @@ local function swap(id, name)
     call('HSET', cluster, 'drill', '1')
     call('UNLINK', DATA .. 'assignments')
   end
-  for _, host in ipairs(hosts) do call('HDEL', OWNERS, host) end
-  for i = 1, #owners, 2 do call('HSET', OWNERS, owners[i], owners[i + 1]) end
+  merge_claims(claims)
   reconcile_revocations()
   reconcile_devices()
   if call('EXISTS', DATA .. 'log') == 1 and is_after(log, last_id(DATA .. 'log')) then

@@ -86,7 +86,7 @@ local function put_sample(_, args)
     delete_samples(key, kind)
     return 'OK'
   end
-  local writer = { key = agent_key(host), host = host, now = now, quotas = parse_limits(cluster),
+  local writer = { key = agent_key(host), host = host, now = now, quotas = get_quotas(cluster, host),
     usage = load_usage(host, now) }
   local batch = { puts = 0 }
   local code, limit, wait = find_exceeded_limit(writer, batch, #document)

@@ -84,6 +84,16 @@ const MIGRATIONS: readonly Migration[] = [
     },
   }),
   jumpCredentialMigration,
+  defineMigration({
+    from: 1,
+    description: 'Queries need an accepted node or a token, and a host without a secret is unaccepted',
+    hashes: ['cluster'],
+    migrate: ({ cluster }) => ({
+      cluster:
+        (cluster['read-access'] ?? 'open') === 'open' ? { ...cluster, 'read-access': 'enrolled' } : cluster,
+    }),
+    luaFunction: 'netq_mark_unaccepted',
+  }),
 ]
 
 /** Lists the steps that a store of this format still needs. */

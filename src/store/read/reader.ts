@@ -4,6 +4,7 @@ import { nameListSchema } from '../../base/messages/schemas.ts'
 import { parseEntryTime } from '../../base/protocol/entry-id.ts'
 import { parseReportedLosses } from '../../base/protocol/lost-changes.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import { isDefaultHostname } from '../../base/text/net/hostname.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../detect/definitions/baseline.ts'
 import type { DeliveryRecord } from '../../notifier/definitions/notifications.ts'
@@ -29,6 +30,7 @@ import { indexedTables } from '../../tables/index.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { readValidationResults } from '../settings/read.ts'
+import { readUnacceptedHosts } from './acceptance.ts'
 import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
 import type { IndexSource } from './key-index.ts'
@@ -63,10 +65,11 @@ export class LocalStoreReader implements StoreReader {
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const handle = await this.getHandle()
     const { redis, keys } = handle
-    const [all, storedLabels, devices] = await Promise.all([
+    const [all, storedLabels, devices, unaccepted] = await Promise.all([
       redis.smembers(keys.hosts),
       readStoredLabels(handle),
       readAssignments(handle),
+      readUnacceptedHosts(handle),
     ])
     const assignment = assignLabelsCached(storedLabels, all)
     const hosts = all.filter(matches).sort()
@@ -77,8 +80,14 @@ export class LocalStoreReader implements StoreReader {
     await correctFutureContacts(handle, records)
     return hosts.map((host, i) => {
       const record = parseAgentRecord(host, records[i]!)
-      const agent: AgentRecord =
-        devices.has(host) && !record.info.device ? { ...record, isAwaitingPoll: true } : record
+      const digest = unaccepted.get(host)
+      const agent: AgentRecord = {
+        ...record,
+        ...(devices.has(host) && !record.info.device && { isAwaitingPoll: true }),
+        ...(unaccepted.has(host) && {
+          unaccepted: { fingerprint: digest ? formatAgentFingerprint(digest) : null },
+        }),
+      }
       const labels = mergeLabels(listLabelSources(assignment, host, agent.info.labels))
       return labels ? { ...agent, labels } : agent
     })
@@ -211,14 +220,16 @@ const listLocations = (tables: readonly string[], hostnames: readonly string[]):
 
 /** Parses the hash of agents pending approval, as written by lua/admission.lua. */
 export function parsePendingAgents(hash: Readonly<Record<string, string>>): PendingAgent[] {
-  const agents = Object.entries(hash).map(([hostname, text]) => {
-    const [since, asked, , digest, address] = text.split(' ')
+  const agents = Object.entries(hash).flatMap(([hostname, text]) => {
+    const [since, asked, , digest = '-', address = '-'] = text.split(' ')
+    // Store format 1 also lists agents without a secret, which cannot be approved.
+    if (digest === '-') return []
     return {
       hostname,
       since: Number(since),
       asked: Number(asked),
-      ...(digest && digest !== '-' ? { digest } : {}),
-      ...(address && address !== '-' ? { address } : {}),
+      digest,
+      ...(address !== '-' && { address }),
     }
   })
   return agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))

@@ -49,11 +49,12 @@ test("an impostor cannot take a silent host's name, and its rows and sequence nu
   await callAsAdmin(server, 'redis', 'HSET', keys.agent('leaf01'), 'seen', String(Date.now() - 600_000))
   const rogue = await connect({ host: server.address, port: REDIS_PORT })
   onTestFinished(() => rogue.disconnect())
-  for (const host of ['leaf01', 'LEAF01', 'leaf01.'])
-    for (const secret of [undefined, 'x'.repeat(43)])
-      await expect(
-        new IngestSession('', rogue, host, randomUUID()).hello(Date.now(), { secret }),
-      ).rejects.toThrow('leaf01 belongs to another agent')
+  for (const host of ['leaf01', 'LEAF01', 'leaf01.']) {
+    const session = new IngestSession('', rogue, host, randomUUID())
+    await expect
+      .poll(() => session.hello(Date.now(), { secret: 'x'.repeat(43) }).catch(String))
+      .toContain('leaf01 belongs to another agent')
+  }
   expect(await callAsAdmin(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
   const again = startNode('leaf01', 'silent', 'swp2')
   await waitForInterfaces('leaf01', 'swp2')
@@ -84,6 +85,14 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   const { out } = await netq('leaf02', 'show', 'agents', 'json')
   expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
   expect(await fetchInterfaces('leaf02')).toBe('swp1')
+  expect(await netq('accept', 'agent', 'leaf02', 'yes')).toMatchObject({
+    status: 1,
+    out: expect.stringContaining(
+      `their fingerprints are ${first.status()!.fingerprint} and ${fingerprint}. Nothing was changed`,
+    ),
+  })
+  const { server, keys } = getStore()
+  await callAsAdmin(server, 'redis', 'HSET', keys.agent('leaf02'), 'seen', String(Date.now() - 600_000))
   const plan = await netq('accept', 'agent', 'leaf02')
   expect(plan.out).toContain(
     `leaf02 would be reassigned to the pending agent with fingerprint ${fingerprint} (self-reported address 127.`,
@@ -95,7 +104,6 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   await second.is('connected')
   await waitForInterfaces('leaf02', 'swp9')
   await until('it is acknowledged', () => second.acknowledged() > 0)
-  const { server, keys } = getStore()
   const log = (await callAsAdmin(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
   const hostEntries = log
     .map(([, fields]) => Object.fromEntries(pairs(fields)))
@@ -115,23 +123,20 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   await second.is('refused')
 })
 
-test('an agent of build f0105f5 with an uppercase hostname keeps its identity after an upgrade', async () => {
+test('a host without a secret from store format 1 keeps its identity when its agent presents one', async () => {
   const { server, keys } = getStore()
   const root = join(cluster.folder, 'nodes', 'old')
   const id = randomUUID()
-  const old = await connect({ host: server.address, port: REDIS_PORT })
-  onTestFinished(() => old.disconnect())
-  await new IngestSession('', old, 'Leaf03', id).hello(Date.now())
-  expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
+  await callAsAdmin(server, 'redis', 'HSET', keys.unaccepted, 'leaf03', '-')
+  await callAsAdmin(server, 'redis', 'HSET', keys.agent('leaf03'), 'id', id, 'seen', String(Date.now()))
+  await callAsAdmin(server, 'redis', 'SADD', keys.hosts, 'leaf03')
   const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
   replaceFile(resolvePaths(root).agentState, JSON.stringify(state))
   const upgraded = startNode('leaf03', 'old', 'swp3')
   await waitForInterfaces('leaf03', 'swp3')
   expect(upgraded.status()).toMatchObject({ state: 'connected' })
   expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
-  await expect(new IngestSession('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow(
-    'leaf03 belongs to',
-  )
+  expect((await netq('leaf03', 'show', 'agents')).out).toMatch(/^leaf03 +Fresh .* unaccepted$/m)
 })
 
 test('the enrollment mode requires approval or a token for new hosts, and leaves existing hosts alone', async () => {
@@ -156,7 +161,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   )
   expect(await netq('accept', 'agent', 'nobody*', 'yes')).toMatchObject({
     status: 1,
-    out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq show enrollment\n',
+    out: 'No agent named nobody* is unaccepted or waiting for approval. Nothing was changed. To list such agents: netq show enrollment\n',
   })
   expect(await netq('accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')

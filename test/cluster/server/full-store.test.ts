@@ -1,8 +1,10 @@
+import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
+import { deriveLabSecret, listGreeting } from '../../../lab/cluster/store-client.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
@@ -55,8 +57,24 @@ class Rogue {
   }
 
   static async at(host: string, name: string): Promise<Rogue> {
+    // As an unaccepted host, it could not fill the store.
+    await callAsAdmin(
+      cluster.servers[0]!,
+      'redis',
+      'FCALL',
+      'netq_accept',
+      '0',
+      name,
+      hash('sha1', deriveLabSecret(name)),
+    )
     const redis = await connect({ host, port: REDIS_PORT })
-    const reply = (await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())) as string[]
+    let reply: string[] = []
+    await until(`${name} has a login`, async () => {
+      const [login, hello] = listGreeting(name, 'aa', 'bb')
+      await redis.call(...login).catch(() => {})
+      reply = (await redis.call(...hello)) as string[]
+      return true
+    })
     return new Rogue(redis, name, Number(reply[1]))
   }
 

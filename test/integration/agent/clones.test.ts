@@ -105,11 +105,11 @@ test.each(['same', ''])(
   },
 )
 
-test('does not reserve a default hostname for any agent', async () => {
+test('does not reserve a default hostname for an unaccepted agent', async () => {
   const first = startAgent('one', 'localhost', 'swp1')
   await expect.poll(() => readPorts('localhost'), FAST_POLL).toEqual(['swp1'])
   const keys = buildStoreKeys(store.secrets.prefix)
-  expect(await store.admin.hexists(keys.owners, 'localhost')).toBe(0)
+  expect(await store.admin.hexists(keys.unaccepted, 'localhost')).toBe(1)
   // The first node gets its real name, and the next unnamed node appears.
   await first.stop()
   await store.admin.hset(keys.agent('localhost'), 'seen', Date.now() - 100_000)

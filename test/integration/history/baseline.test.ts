@@ -14,6 +14,7 @@ import { PointInTimeReader } from '../../../src/history/read/point-in-time-reade
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { applyBaselineEdit } from '../../../src/store/settings/baseline.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { backfillFrom, corruptChunk } from '../../support/history/backfill.ts'
 import { startStore } from '../../support/redis.ts'
 
@@ -110,7 +111,7 @@ test('an agent named cluster neither changes the baseline, nor takes it along wh
   await history.catchUp()
   const { rows } = await edit({ a: '{}' })
   const network = await store.as()
-  await network.call('FCALL', 'netq_hello', 0, 'cluster', 'aa', 'bb', Date.now())
+  await network.call('FCALL', 'netq_hello', 0, 'cluster', 'aa', 'bb', Date.now(), AGENT_SECRET)
   const lines = [batchLineEncoders.put('baseline', 'b', '{}'), batchLineEncoders.delete('baseline', 'a')]
   const batch = [0, 1, Date.now(), '', lines.join('\n')]
   expect(await network.call('FCALL', 'netq_push', 0, 'cluster', 'bb', ...batch)).toContain('OK')

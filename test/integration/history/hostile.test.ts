@@ -7,6 +7,7 @@ import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalRedisConnection } from '../../../src/store/client/local-connection.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { connect } from '../../support/connection.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
@@ -42,7 +43,7 @@ async function connectWithoutTimeout(login?: { username: string; password: strin
 
 async function registerAgent(host: string) {
   const network = await connectWithoutTimeout()
-  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   let seq = 0
   return async (...lines: string[]) => {
     const batch = [seq, ++seq, Date.now(), '', lines.join('\n')]

@@ -16,6 +16,7 @@ import { findUnrecordedLosses, readLosses } from '../../../src/history/storage/l
 import { StatusChangeObserver } from '../../../src/notifier/status-change-observer.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../support/heartbeat.ts'
 import { backfillFrom } from '../../support/history/backfill.ts'
 import { startStore } from '../../support/redis.ts'
@@ -30,7 +31,7 @@ let keys: ReturnType<typeof buildStoreKeys>
 let seq: number
 
 const connection = { get: async () => ({ redis: store.admin, keys }) }
-const sayHello = () => network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', Date.now())
+const sayHello = () => network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', Date.now(), AGENT_SECRET)
 const sendHeartbeat = () =>
   network.call(
     'FCALL',

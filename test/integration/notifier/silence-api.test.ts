@@ -23,6 +23,7 @@ import { editNotifierSettings } from '../../../src/settings/notifier/server/edit
 import { registerNotifierEditRoute } from '../../../src/settings/notifier/server/handlers.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
@@ -44,7 +45,7 @@ beforeAll(async () => {
   })
   const port = batchLineEncoders.put('link', 'swp1', JSON.stringify({ interface: 'swp1' }))
   for (const host of ['leaf01', 'leaf02', 'spine01']) {
-    await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+    await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
     await redis.admin.call('FCALL', 'netq_push', 0, host, 'bb', 0, 1, Date.now(), '', port)
   }
   const deps = {

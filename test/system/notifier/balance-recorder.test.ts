@@ -7,6 +7,7 @@ import { NO_WIRING, type Wiring } from '../../../src/detect/definitions/alerts/d
 import { parseRowChanges } from '../../../src/history/storage/row-changes.ts'
 import { NOTIFIER_USER } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
 import { PacketLab } from '../../support/packet-lab.ts'
 import { startStore } from '../../support/redis.ts'
@@ -42,7 +43,7 @@ function buildCable() {
 /** Returns a function that sends the next reading of a node's real counters. */
 async function startMeter(lab: PacketLab, host: string) {
   const redis = await store.as()
-  await redis.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  await redis.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   const root = createTempDir()
   mkdirSync(`${root}/proc/net`, { recursive: true })
   const meter = new PortMeter(root)
@@ -89,7 +90,7 @@ test('a loss of 1 % on a veth cable is stored, outlasts a failover, and ends wit
 test('only the notifier may write a verdict', async () => {
   const { admin, secrets } = store
   const network = await store.as()
-  await network.call('FCALL', 'netq_hello', 0, 'leaf02', 'aa', 'bb', Date.now())
+  await network.call('FCALL', 'netq_hello', 0, 'leaf02', 'aa', 'bb', Date.now(), AGENT_SECRET)
   const write = ['netq_cable_balances', 0, 'leaf02', 'swp1', '{}', 'gone', 'swp1', '{}']
   await expect(network.call('FCALL', ...write)).rejects.toThrow('only the servers')
   const notifier = await connectAsNotifier()

@@ -17,8 +17,21 @@ export function createHostMatcher(pattern: string): (hostname: string) => boolea
   return (hostname) => matches(normalizeHostname(hostname))
 }
 
+const LOCALHOST_NAMES = ['', '4', '6'].flatMap((family) =>
+  ['', '.local', '.localdomain', '.localdomain4', '.localdomain6'].map(
+    (domain) => `localhost${family}${domain}`,
+  ),
+)
+
 /** Hostnames of machines that DHCP or an administrator has not named yet. */
-const DEFAULT_HOSTNAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
+export const DEFAULT_HOSTNAMES: readonly string[] = [
+  ...LOCALHOST_NAMES,
+  'debian',
+  'cumulus',
+  'linux',
+  'sonic',
+  'switch',
+]
 
 /** Default hostnames are not unique: other unnamed nodes may have the same one. */
-export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.test(name)
+export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.includes(name.toLowerCase())

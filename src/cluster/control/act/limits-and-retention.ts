@@ -65,17 +65,22 @@ export class LimitsAndRetentionUpdater {
   async run(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
     const keys = buildStoreKeys(prefix)
     const limits = resolveLimits(await redis.hgetall(keys.limits))
-    const { fairBytesPerSecond: fair, isThrottling, rowQuotaBytes } = this.retention
-    const bytes = Math.min(limits.mebibytes * 2 ** 20, rowQuotaBytes ?? Number.POSITIVE_INFINITY)
+    const { fairBytesPerSecond: fair, isThrottling, rowQuotaBytes, unaccepted } = this.retention
+    const capBytes = (quota = Number.POSITIVE_INFINITY) => Math.min(limits.mebibytes * 2 ** 20, quota)
     const { rows, tables, changes } = limits
     const effective = {
       rows,
       tables,
-      bytes,
+      bytes: capBytes(rowQuotaBytes),
       changes,
       hosts: limits.hosts,
       arrivals: limits['new-hosts'],
       ...(fair === undefined ? {} : { fair, ...(isThrottling ? { pace: fair } : {}) }),
+      ...(unaccepted && {
+        unacceptedbytes: capBytes(unaccepted.rowQuotaBytes),
+        unacceptedfair: unaccepted.fairBytesPerSecond,
+        shared: unaccepted.sharedBytes,
+      }),
     }
     const text = Object.entries(effective).map(([name, amount]) => `${name}=${Math.floor(amount)}`)
     const [memory, settings, firstEntries, leads, reply] = await Promise.all([
@@ -104,7 +109,12 @@ export class LimitsAndRetentionUpdater {
       bytes: this.sizes[name].bytesSince(oldest[i]!),
       oldest: oldest[i]!,
     }))
-    const usage = { log: log!, stats: stats!, hosts: Number(reply[2]) }
+    const usage = {
+      log: log!,
+      stats: stats!,
+      hosts: Number(reply[2]),
+      unacceptedHosts: Number(reply[3] ?? 0),
+    }
     const taken = staged ? 0 : dataMemory.taken
     const minLogRetentionMs = limits['log-minutes'] * 60_000
     const cutoffs = this.retention.adapt({ ...dataMemory, ...usage, taken, minLogRetentionMs }, now)

@@ -70,6 +70,8 @@ const MIN_BYTES_PER_SECOND = 4096
 const THROTTLE_PERIOD_MS = 60_000
 /** Row quotas apply from usage `from` until it falls to `until`; hosts share the fraction `rows`. */
 const ROW_QUOTA_THRESHOLDS = { from: 0.8, until: 0.75, rows: 0.5 }
+/** The fraction of the memory that the rows of all unaccepted hosts share. */
+const UNACCEPTED_FRACTION = 0.25
 const MIN_ROW_QUOTA_BYTES = 64 * 1024
 
 /** Redis memory used by data (`taken`) and available for it (`most`), in bytes. */
@@ -88,6 +90,8 @@ export interface StreamRetentionInput extends DataMemory {
   readonly log: StreamUsage
   readonly stats: StreamUsage
   readonly hosts: number
+  /** How many of the hosts are unaccepted. */
+  readonly unacceptedHosts?: number
   /** Log retention that is kept unless memory is critical. */
   readonly minLogRetentionMs: number
 }
@@ -118,19 +122,23 @@ export class StreamRetention {
   private logMs = MAX_RETENTION_MS
   private statsMs = MAX_RETENTION_MS
   private shortenedAt = Number.NEGATIVE_INFINITY
-  /** Each host's share of the log; undefined before the first call of `adapt`. */
+  /** Each accepted host's share of the log; undefined before the first call of `adapt`. */
   fairBytesPerSecond: number | undefined
   /** True while hosts are held to that share, because a stream is short of memory. */
   isThrottling = false
-  /** Limit on the size of each host's rows; undefined while memory is sufficient. */
+  /** Limit on the size of each accepted host's rows; undefined while memory is sufficient. */
   rowQuotaBytes: number | undefined
+  /** The same two limits for an unaccepted host, and the size that all those hosts share. */
+  unaccepted:
+    | { fairBytesPerSecond: number; rowQuotaBytes: number | undefined; sharedBytes: number }
+    | undefined
 
   /**
    * Called once a second on the master.
    * @returns the cutoff times for trimming, in Unix milliseconds
    */
   adapt(input: StreamRetentionInput, now: number): { log: number; stats: number } {
-    const { taken, most, log, stats, hosts, minLogRetentionMs } = input
+    const { taken, most, log, stats, hosts, unacceptedHosts = 0, minLogRetentionMs } = input
     const isCritical = taken > CRITICAL_USAGE * most
     const mustShrink = ({ bytes }: StreamUsage, { budget, beyond, within }: typeof LOG_THRESHOLDS) =>
       taken > within * most || (taken > beyond * most && bytes > budget * most)
@@ -149,13 +157,22 @@ export class StreamRetention {
     if (shrinkStats && isFlooded) this.shortenedAt = now
     if (shrinkLog && now - log.oldest < 2 * minLogRetentionMs) this.shortenedAt = now
     const totalBytesPerSecond = (LOG_THRESHOLDS.budget * most) / (minLogRetentionMs / 1000)
-    const fairFraction = Math.min(MAX_FAIR_SHARE, FAIR_SHARE_FACTOR / Math.max(1, hosts))
-    this.fairBytesPerSecond = Math.max(MIN_BYTES_PER_SECOND, Math.floor(totalBytesPerSecond * fairFraction))
     this.isThrottling = isRecent(this.shortenedAt, now, THROTTLE_PERIOD_MS)
     const { from, until, rows } = ROW_QUOTA_THRESHOLDS
     const needsQuota = taken > (this.rowQuotaBytes === undefined ? from : until) * most
-    const quotaBytes = Math.max(MIN_ROW_QUOTA_BYTES, Math.floor((rows * most) / Math.max(1, hosts)))
-    this.rowQuotaBytes = needsQuota ? quotaBytes : undefined
+    const divideAmong = (count: number) => {
+      const fairFraction = Math.min(MAX_FAIR_SHARE, FAIR_SHARE_FACTOR / Math.max(1, count))
+      const quotaBytes = Math.max(MIN_ROW_QUOTA_BYTES, Math.floor((rows * most) / Math.max(1, count)))
+      return {
+        fairBytesPerSecond: Math.max(MIN_BYTES_PER_SECOND, Math.floor(totalBytesPerSecond * fairFraction)),
+        rowQuotaBytes: needsQuota ? quotaBytes : undefined,
+      }
+    }
+    // However many hosts are unaccepted, they take at most half of an accepted host's share.
+    const accepted = divideAmong(Math.min(hosts, 2 * (hosts - unacceptedHosts)))
+    this.fairBytesPerSecond = accepted.fairBytesPerSecond
+    this.rowQuotaBytes = accepted.rowQuotaBytes
+    this.unaccepted = { ...divideAmong(hosts), sharedBytes: UNACCEPTED_FRACTION * most }
     return { log: Math.floor(now - this.logMs), stats: Math.floor(now - this.statsMs) }
   }
 }

@@ -1,6 +1,7 @@
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../../base/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../base/messages/progress.ts'
+import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timing.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { RouteInput } from '../../../base/protocol/route.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../base/text/net/fingerprint.ts'
@@ -12,7 +13,9 @@ import type { AdminCommandDeps } from '../../../cluster/api/core/deps.ts'
 import { type MasterForwardDeps, openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
 import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../cluster/definitions/peer.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
+import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { listLabeledNodes } from '../../labels/node-labels.ts'
 import type { acceptAgentRoute } from '../routes.ts'
@@ -39,65 +42,121 @@ export function parseAcceptRequest(
   return { hostname: normalizeHostname(hostname), digest, yes }
 }
 
-/** Runs `netq accept agent`: assigns hostnames to agents that are pending approval. */
+/** The maximum number of hosts that get a line of their own, for each kind of line. */
+const MAX_PLAN_LINES = 20
+
+/** An agent that can be accepted for a hostname. */
+interface Candidate {
+  readonly hostname: string
+  readonly digest: string
+  readonly address?: string
+  /** `reporting`: an unaccepted host. `replacing`: it claims a known name. `expected`: it has not asked yet. */
+  readonly kind: 'reporting' | 'replacing' | 'new' | 'expected'
+}
+
+/** Runs `netq accept agent`: accepts unaccepted hosts, and assigns hostnames to pending agents. */
 export async function acceptAgents(
   deps: AdminCommandDeps & MasterForwardDeps,
-  { hostname, digest, yes }: ApprovalRequest,
+  request: ApprovalRequest,
   emit: EmitProgress,
 ): Promise<number> {
+  const { hostname, yes } = request
   if (!findWritableServer(await pollForMaster(deps)))
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
-  const { pending } = await readEnrollmentStatus(deps, Date.now())
-  // A pending agent has reported nothing, so only the labels that are set on the servers can select it.
-  const { stored } = await readStoredLabels(await openLocalStore(deps))
-  const matches = bindNodeMatcher(hostname, listLabeledNodes(stored, pending))
+  const found = await findCandidates(
+    await openLocalStore(deps),
+    await readEnrollmentStatus(deps, Date.now()),
+    request,
+  )
   const devices = await readDeviceNames(deps)
   const requested = selectsSeveral(hostname)
-    ? pending.map((agent) => agent.hostname).filter((name) => matches(name))
+    ? found.map((agent) => agent.hostname)
     : [normalizeHostname(hostname)]
   const polled = requested.filter((name) => devices.has(name))
   if (polled.length > 0) emit(progressSteps.create('hosts-polled', truncateHostList(polled)))
   if (polled.length > 0 && polled.length === requested.length) return EXIT_STATUS.negative
-  const matching = pending
-    .filter((agent) => matches(agent.hostname) && !devices.has(agent.hostname))
-    .filter((agent) => digest === undefined || agent.digest?.startsWith(digest))
-  const agents = matching.map((agent) => ({ host: agent.hostname, digest: agent.digest ?? '-' }))
-  // An agent identified by fingerprint need not be pending: another may have requested the name first, or it
-  // may not have connected yet.
-  const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
-  if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
-  if (agents.length === 0)
+  if (found.length === 0)
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('nobody-asks', { hostname }))
+  const groups = [...Map.groupBy(found, (agent) => agent.hostname).values()]
+  const contested = groups.filter((group) => group.length > 1)
+  for (const group of contested.slice(0, MAX_PLAN_LINES)) {
+    const fingerprints = group.map(({ digest }) => formatAgentFingerprint(digest))
+    emit(progressSteps.create('name-contested', { hostname: group[0]!.hostname, fingerprints }))
+  }
+  const agents = groups.flatMap((group) => (group.length > 1 || devices.has(group[0]!.hostname) ? [] : group))
+  if (agents.length === 0) return EXIT_STATUS.negative
   if (!yes) {
-    for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
-      emit(
-        progressSteps.create('name-to-go', {
-          hostname: agent.hostname,
-          ...(agent.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(agent.digest) }),
-          ...(agent.address === undefined ? {} : { address: agent.address }),
-        }),
-      )
-    if (unlistedDigest !== undefined) {
-      const details = { hostname, fingerprint: formatAgentFingerprint(unlistedDigest) }
-      const { redis, keys } = await openLocalStore(deps)
-      const code = (await redis.sismember(keys.hosts, hostname)) === 1 ? 'name-to-go' : 'host-to-come'
-      emit(progressSteps.create(code, details))
-    }
-    const newHosts = matching.filter(({ known }) => !known).map((agent) => agent.hostname)
-    if (newHosts.length > 0) emit(progressSteps.create('hosts-to-come', truncateHostList(newHosts)))
+    emitPlan(agents, emit)
     return EXIT_NEEDS_CONFIRMATION
   }
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
-    const edit = { do: 'accept', agents: agents.slice(i, i + MAX_HOSTS_PER_REQUEST) } as const
+    const page = agents.slice(i, i + MAX_HOSTS_PER_REQUEST)
+    const edit = {
+      do: 'accept',
+      agents: page.map(({ hostname: host, digest }) => ({ host, digest })),
+    } as const
     const result = await editSection(deps, ({ write }) => write('enrollment', edit))
     changed.push(...result.changed)
   }
-  const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
+  const accepted = agents.map((agent) => agent.hostname).filter((host) => !changed.includes(host))
   if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
   if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
-  return changed.length > 0 || polled.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
+  return changed.length + polled.length + contested.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
 }
 
-/** The maximum number of hostname takeovers that the plan lists individually. */
-const MAX_PLAN_LINES = 20
+/** Lists two agents for a name that an unaccepted host reports under while another agent claims it. */
+async function findCandidates(
+  store: StoreHandle,
+  { pending, unaccepted }: Awaited<ReturnType<typeof readEnrollmentStatus>>,
+  { hostname, digest }: ApprovalRequest,
+): Promise<Candidate[]> {
+  const [hosts, { stored }] = await Promise.all([
+    new LocalStoreReader({ get: async () => store }).agents(),
+    readStoredLabels(store),
+  ])
+  const claimed = new Set(pending.map((agent) => agent.hostname))
+  // A reinstalled node leaves its previous agent silent.
+  const replaced = new Set(
+    hosts
+      .filter(({ seen, info }) => Date.now() - seen > computeHeartbeatTimeoutMs(info.heartbeatMs))
+      .flatMap((host) => (digest === undefined && claimed.has(host.hostname) ? host.hostname : [])),
+  )
+  const all = [
+    ...unaccepted.flatMap((host): Candidate[] =>
+      replaced.has(host.hostname) ? [] : [{ ...host, kind: 'reporting' }],
+    ),
+    ...pending.map((agent): Candidate => ({ ...agent, kind: agent.known ? 'replacing' : 'new' })),
+  ]
+  // Only the labels that are set on the servers select an agent, because its own prove nothing.
+  const named = all.map((agent) => ({ hostname: agent.hostname }))
+  const matches = bindNodeMatcher(hostname, listLabeledNodes(stored, named))
+  const found = all.filter((agent) => matches(agent.hostname) && agent.digest.startsWith(digest ?? ''))
+  if (digest === undefined || found.length > 0) return found.slice(0, digest === undefined ? undefined : 1)
+  // An agent identified by fingerprint need not be pending: another may have requested the name first, or it
+  // may not have connected yet.
+  return [
+    { hostname, digest, kind: hosts.some((host) => host.hostname === hostname) ? 'replacing' : 'expected' },
+  ]
+}
+
+function emitPlan(agents: readonly Candidate[], emit: EmitProgress): void {
+  const select = (kind: Candidate['kind']) => agents.filter((agent) => agent.kind === kind)
+  const toFacts = ({ hostname, digest }: Candidate) => ({
+    hostname,
+    fingerprint: formatAgentFingerprint(digest),
+  })
+  for (const agent of select('replacing').slice(0, MAX_PLAN_LINES))
+    emit(
+      progressSteps.create('name-to-go', {
+        ...toFacts(agent),
+        ...(agent.address && { address: agent.address }),
+      }),
+    )
+  for (const agent of select('expected')) emit(progressSteps.create('host-to-come', toFacts(agent)))
+  const reporting = select('reporting')
+  for (const agent of reporting.slice(0, MAX_PLAN_LINES))
+    emit(progressSteps.create('host-to-accept', toFacts(agent)))
+  const others = [...reporting.slice(MAX_PLAN_LINES), ...select('new')].map(({ hostname }) => hostname)
+  if (others.length > 0) emit(progressSteps.create('hosts-to-come', truncateHostList(others)))
+}

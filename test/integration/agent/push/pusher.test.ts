@@ -11,6 +11,7 @@ import { buildDefaultUserAcl } from '../../../../src/cluster/redis/acl.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { createTempDir, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
 import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -225,7 +226,7 @@ describe.each([
     const call = (name: string, ...args: (string | number)[]) =>
       store.admin.call('FCALL', name, 0, host, ...args)
     const connect = async (session: string) => {
-      await call('netq_hello', 'aa', session, Date.now())
+      await call('netq_hello', 'aa', session, Date.now(), AGENT_SECRET)
       const beat = call('netq_beat', session, Date.now(), JSON.stringify({ version, protocol }))
       await expect(beat).rejects.toThrow(/^FOREIGN this agent is too old/)
       const push = call('netq_push', session, 0, 1, Date.now(), '', 'D\tlink\tswp1')

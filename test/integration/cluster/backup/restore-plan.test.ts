@@ -13,6 +13,7 @@ import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -280,7 +281,7 @@ describe('a node of the backup', () => {
     await saveNode({ seen: Date.now() + offsetMs })
     await restore()
     expect([await readStatus(), await readStatus(100_000)]).toEqual(['Waiting', 'Rotten'])
-    await call('netq_hello', 'node', 'a', 'b', Date.now())
+    await call('netq_hello', 'node', 'a', 'b', Date.now(), AGENT_SECRET)
     expect(await readStatus()).toBe('Fresh')
   })
 
@@ -343,7 +344,7 @@ describe('a drill', () => {
     expect(settings.integrations).toEqual([])
     await call('netq_assign_devices', 'sw-saved', '127.0.0.1')
     expect(await store.admin.exists(keys.assignments)).toBe(0)
-    await call('netq_hello', 'spare', 'a', 'b', Date.now())
+    await call('netq_hello', 'spare', 'a', 'b', Date.now(), AGENT_SECRET)
     const reply = (await call(
       'netq_beat',
       'spare',

@@ -3,6 +3,7 @@ import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
 import type { ServiceSecrets } from '../../../../src/base/config/secrets.ts'
 import { type AgentStatusResolver, StoreStatsReader } from '../../../../src/cluster/health/store-stats.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -31,7 +32,7 @@ const byVersion: AgentStatusResolver = ({ info }) => ({
 
 async function agent(host: string, info: object): Promise<void> {
   const call = (...args: (string | number)[]) => redis.admin.call('FCALL', ...args.map(String))
-  await call('netq_hello', 0, host, 'ab', 'cd', Date.now())
+  await call('netq_hello', 0, host, 'ab', 'cd', Date.now(), AGENT_SECRET)
   await call('netq_beat', 0, host, 'cd', Date.now(), encodeHeartbeat(info))
 }
 

@@ -15,6 +15,7 @@ import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
+import { AGENT_SECRET, acceptHost } from '../../../support/acceptance.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
 import { agent } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -35,9 +36,10 @@ const setPassiveLoss = (value: string) =>
   applySettingEdit(store.admin, 1, 'scalar', { name: 'passive-loss', value })
 
 /** Returns a function that sends a heartbeat, and returns the addresses in the reply. */
-async function connectHost(n: number, address: string) {
+async function connectHost(n: number, address: string, isAccepted = true) {
   const session = new IngestSession(store.address!, await store.as(), `h${n}`, `a${n}`)
-  await session.hello(Date.now())
+  await session.hello(Date.now(), { secret: AGENT_SECRET })
+  if (isAccepted) await acceptHost(store.admin, `h${n}`)
   const row = JSON.stringify({ address, interface: 'eth1', vrf: 'default' })
   const payload = batchLineEncoders.put('address', `${address} eth1`, row)
   await session.push([{ prev: 0, seq: 1, time: Date.now(), payload }], 0)
@@ -45,7 +47,7 @@ async function connectHost(n: number, address: string) {
     (await session.sendHeartbeat(Date.now(), agent(`h${n}`).info, 'off', version)).monitoredAddresses!
 }
 
-test('sends the addresses of all nodes by default, and again only when they change', async () => {
+test('sends the addresses of the accepted nodes by default, and again only when they change', async () => {
   const beat = await connectHost(1, '10.0.0.1/24')
   expect(await beat('off')).toBe('none')
   await publish()
@@ -54,7 +56,9 @@ test('sends the addresses of all nodes by default, and again only when they chan
   expect(await beat(version)).toBe('')
 
   await connectHost(2, '203.0.113.7/24')
+  const beatUnaccepted = await connectHost(3, '203.0.113.8/24', false)
   await publish()
+  expect(await beatUnaccepted('off')).toBe('none')
   const isMonitored = parseMonitoredAddresses(splitAssignment(await beat(version)).json)
   const addresses = ['10.0.0.1', '10.0.0.2', '203.0.113.7', '203.0.113.8']
   expect(addresses.filter((ip) => isMonitored(parsePrefix(ip)!))).toEqual(['10.0.0.1', '203.0.113.7'])

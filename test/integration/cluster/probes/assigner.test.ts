@@ -6,6 +6,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
 import { removeHosts } from '../../../../src/store/settings/remove-hosts.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
+import { AGENT_SECRET, acceptHost } from '../../../support/acceptance.ts'
 import { agent } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -31,9 +32,10 @@ const putAddress = (address: string) =>
     JSON.stringify({ address, interface: 'eth1', vrf: 'default' }),
   )
 
-async function connectHost(n: number, canProbe = true) {
+async function connectHost(n: number, canProbe = true, isAccepted = true) {
   const session = new IngestSession(store.address!, await store.as(), `h${n}`, `a${n}`)
-  await session.hello(Date.now())
+  await session.hello(Date.now(), { secret: AGENT_SECRET })
+  if (isAccepted) await acceptHost(store.admin, `h${n}`)
   let seq = 0
   const push = (payload: string) => session.push([{ prev: seq, seq: ++seq, time: Date.now(), payload }], 0)
   const beat = async (version?: string) =>
@@ -65,6 +67,16 @@ test('delivers an assignment only while probes are on, only when it changes, and
 
   await setProbes(false)
   expect(await host.beat(version)).toBe('off')
+})
+
+test("an unaccepted host neither probes nor is probed, and cannot claim another's address", async () => {
+  const host = await connectHost(1)
+  await connectHost(2)
+  const unaccepted = await connectHost(3, true, false)
+  await unaccepted.push(putAddress('10.0.0.2/24'))
+  await setProbes(true)
+  await assigner.poll(Date.now() + 60_000)
+  expect([await host.listTargets(), await unaccepted.listTargets()]).toEqual([['10.0.0.2'], []])
 })
 
 test('keeps a failing pair that is no longer wanted, until its address or host is removed', async () => {

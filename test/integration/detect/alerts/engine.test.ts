@@ -13,6 +13,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../../../src/store/read/alerts.ts'
 import { readOutageState } from '../../../../src/store/read/outages.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const log = createLog('test', 'error')
@@ -66,7 +67,7 @@ async function run(seconds, stepped = engine) {
 async function push(host, ...lines) {
   const prev = sequenceNumbers.get(host) ?? 0
   sequenceNumbers.set(host, prev + 1)
-  if (prev === 0) await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  if (prev === 0) await redis.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   const reply = await redis.admin.call(
     'FCALL',
     'netq_push',

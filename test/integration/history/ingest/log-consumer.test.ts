@@ -16,6 +16,7 @@ import { forEachTransition, type RowTransition } from '../../../../src/history/r
 import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { corruptChunk } from '../../../support/history/backfill.ts'
 import { polledDevice } from '../../../support/query/fake-reader.ts'
@@ -52,7 +53,7 @@ const writeHeartbeat = () => store.admin.hset(keys.cluster, 'marker-time', Date.
 const readNewestId = async () => (await store.admin.xrevrange(keys.log, '+', '-', 'COUNT', 1))[0]![0]
 
 async function registerAgent(host: string) {
-  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   let seq = 0
   return async (...lines: string[]) => {
     const batch = [seq, ++seq, Date.now(), '', lines.join('\n')]

@@ -14,6 +14,7 @@ import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispat
 import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import { parseStoredSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { createChannelContext, startHttpReceiver } from '../../../support/notifier/receiver.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -225,7 +226,7 @@ test('a receiver is warned only if the log was trimmed past its cursor', async (
 test('agents cannot forge events in server-only tables', async () => {
   const { receiver, lane: queue } = await createFreshQueue()
   const network = await redis.as()
-  await network.call('FCALL', 'netq_hello', 0, 'evil', 'aa', 'bb', 1000)
+  await network.call('FCALL', 'netq_hello', 0, 'evil', 'aa', 'bb', 1000, AGENT_SECRET)
   const push = (prev: number, text: string) =>
     network.call('FCALL', 'netq_push', 0, 'evil', 'bb', prev, prev + 1, 2000, '', text)
   await push(0, 'P\tcluster\tmaster\t{"master":"10.0.0.5","why":"x"}\nP\tagent\tevil\t{"status":"Fresh"}')

@@ -23,21 +23,19 @@ beforeEach(async () => {
   for (const key of await store.admin.keys(`${store.secrets.prefix}*`)) await store.admin.del(key)
 })
 
-/** An agent's identity. Agents of build f0105f5 have no secret. */
 interface Agent {
   readonly id: string
-  readonly secret?: string
+  readonly secret: string
   readonly token?: string
 }
 const newSecret = () => randomBytes(32).toString('base64url')
 const newId = () => randomUUID()
 const newAgent = (): Agent => ({ id: newId(), secret: newSecret() })
-const oldAgent = (): Agent => ({ id: newId() })
-const hashSecret = ({ secret }: Agent) => (secret ? createHash('sha1').update(secret).digest('hex') : '-')
+const hashSecret = ({ secret }: Agent) => createHash('sha1').update(secret).digest('hex')
 
 /** Returns `OK <last applied sequence number>`, or the error code. */
 async function hello(host: string, { id, secret, token }: Agent, session: string = newId()): Promise<string> {
-  const credentials = secret === undefined ? [] : [secret, '10.0.0.9', token ?? '']
+  const credentials = [secret, '10.0.0.9', token ?? '']
   try {
     const reply = await network.call('FCALL', 'netq_hello', 0, host, id, session, Date.now(), ...credentials)
     return (reply as unknown[]).slice(0, 2).join(' ')
@@ -83,13 +81,28 @@ test("the reply to a hello lists the store's ten most recent previous cluster ID
     await store.admin.call('FCALL', 'netq_cluster', 0, id, 1, '10.0.0.5 10.0.0.6 10.0.0.7')
   // A new server list does not change the cluster ID.
   await store.admin.call('FCALL', 'netq_cluster', 0, 'c12', 2, '10.0.0.5 10.0.0.6 10.0.0.8')
-  const reply = await network.call('FCALL', 'netq_hello', 0, 'leaf01', newId(), newId(), Date.now())
+  const reply = await network.call(
+    'FCALL',
+    'netq_hello',
+    0,
+    'leaf01',
+    newId(),
+    newId(),
+    Date.now(),
+    newSecret(),
+  )
   const [, , servers, id, , , previous] = reply as string[]
   expect([servers, id]).toEqual(['10.0.0.5 10.0.0.6 10.0.0.8', 'c12'])
   expect(previous).toBe(ids.slice(2, 12).join(' '))
 })
 
 describe('hostname ownership', () => {
+  test('a hello without a secret claims nothing', async () => {
+    const reply = store.admin.call('FCALL', 'netq_hello', 0, 'switch', newId(), newId(), Date.now())
+    await expect(reply).rejects.toThrow(/^NOLOGIN /)
+    expect(await store.admin.smembers(keys.hosts)).toEqual([])
+  })
+
   test('the first secret owns the name however long its agent is silent, and is not stored in clear', async () => {
     const owner = newAgent()
     const other = newAgent()
@@ -97,9 +110,6 @@ describe('hostname ownership', () => {
     await makeSilent('leaf01')
     expect(await hello('leaf01', other)).toBe('NOTADMITTED')
     expect(await hello('leaf01', { ...other, id: owner.id })).toBe('NOTADMITTED')
-    // Agents of build f0105f5 understand only this code. With the same ID, it may be a downgraded agent.
-    expect(await hello('leaf01', oldAgent())).toBe('NAMEINUSE')
-    expect(await hello('leaf01', { id: owner.id })).toBe('NAMEINUSE')
     expect(await hello('leaf01', owner)).toBe('OK 0')
     // A node that lost all its files except the secret is still the same agent.
     expect(await hello('leaf01', { ...owner, id: newId() })).toBe('OK 0')
@@ -177,13 +187,6 @@ describe('hostname ownership', () => {
     expect(await hello('leaf08', fresh)).toBe('NOTADMITTED')
   })
 
-  test('approving an agent without a secret fails unless one is pending', async () => {
-    expect(await accept('leaf09', '-')).toEqual({ outcome: 'OK', changed: ['leaf09'] })
-    await hello('leaf01', newAgent())
-    expect(await accept('leaf01', '-')).toEqual({ outcome: 'OK', changed: ['leaf01'] })
-    expect(await store.admin.hkeys(keys.owners)).toEqual(['leaf01'])
-  })
-
   test('decommissioning frees the name', async () => {
     const owner = newAgent()
     const other = newAgent()
@@ -201,6 +204,7 @@ describe('hostname ownership', () => {
     const owner = newAgent()
     const removed = newAgent()
     await hello('leaf01', owner)
+    await accept('leaf01', hashSecret(owner))
     const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
     await call('begin', 'id1')
     await store.admin.hset(
@@ -240,65 +244,15 @@ describe('hostname ownership', () => {
   })
 })
 
-describe('agents of build f0105f5', () => {
-  test('work without a secret until they are upgraded and present one', async () => {
-    const old = oldAgent()
-    expect(await hello('leaf01', old)).toBe('OK 0')
-    expect(await hello('leaf01', old)).toBe('OK 0')
-    const upgraded = { ...old, secret: newSecret() }
-    expect(await hello('leaf01', upgraded)).toBe('OK 0')
-    expect(await hello('leaf01', old)).toBe('NAMEINUSE')
-    expect(await hello('leaf01', upgraded)).toBe('OK 0')
-  })
-
-  test("can take over a silent host's name from each other, which an agent with a secret cannot", async () => {
-    const first = oldAgent()
-    const second = oldAgent()
-    await hello('leaf01', first)
-    expect(await hello('leaf01', second)).toBe('NAMEINUSE')
-    await makeSilent('leaf01')
-    expect(await hello('leaf01', newAgent())).toBe('NOTADMITTED')
-    expect(await hello('leaf01', second)).toBe('OK 0')
-  })
-
-  test.each(['token', 'approve'])('cannot take over a silent name by themselves in %s mode', async (mode) => {
-    const first = oldAgent()
-    const second = oldAgent()
-    await hello('cumulus', first)
-    await setMode(mode)
-    await makeSilent('cumulus')
-    expect(await hello('cumulus', second)).toBe('NAMEINUSE')
-    expect(await hello('cumulus', first)).toBe('OK 0')
-    const agents = [{ host: 'cumulus', digest: '-' }]
-    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'accept', agents })
-    expect(await hello('cumulus', second)).toBe('OK 0')
-  })
-
-  test('can be approved to replace an agent with a secret, and can add a secret later', async () => {
-    const owner = newAgent()
-    const old = oldAgent()
-    await hello('leaf01', owner)
-    expect(await hello('leaf01', old)).toBe('NAMEINUSE')
-    expect(await listPending()).toMatchObject([{ hostname: 'leaf01' }])
-    expect(await accept('leaf01', '-')).toEqual({ outcome: 'OK', changed: [] })
-    expect(await hello('leaf01', old)).toBe('OK 0')
-    expect(await hello('leaf01', owner)).toBe('NOTADMITTED')
-    expect(await hello('leaf01', { ...old, secret: newSecret() })).toBe('OK 0')
-  })
-})
-
 describe('enrollment', () => {
   test('in approve mode, new hosts are listed as pending and existing hosts are unaffected', async () => {
     const known = newAgent()
-    const old = oldAgent()
     const fresh = newAgent()
     await hello('leaf01', known)
-    await hello('leaf02', old)
     await setMode('approve')
     expect(await hello('leaf01', known)).toBe('OK 0')
-    expect(await hello('leaf02', old)).toBe('OK 0')
     expect(await hello('leaf03', fresh)).toBe('NOTADMITTED')
-    expect(await hello('leaf04', oldAgent())).toBe('NAMEINUSE')
+    expect(await hello('leaf04', newAgent())).toBe('NOTADMITTED')
     expect((await listPending()).map(({ hostname }) => hostname)).toEqual(['leaf03', 'leaf04'])
     expect(await store.admin.smembers(keys.hosts)).not.toContain('leaf03')
     expect(await accept('leaf03', hashSecret(fresh))).toEqual({ outcome: 'OK', changed: [] })

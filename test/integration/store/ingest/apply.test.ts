@@ -9,6 +9,7 @@ import {
 } from '../../../../src/base/protocol/batch.ts'
 import { isSampleInterfaceName } from '../../../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
@@ -26,11 +27,10 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 /** Registers a new host, and returns helpers to act as its agent. */
-async function createAgent() {
-  const host = `leaf${++hosts}`
+async function createAgent(host = `leaf${++hosts}`) {
   const call = (name: string, ...args: (string | number)[]) =>
     network.call('FCALL', name, 0, host, ...args) as Promise<string[]>
-  await call('netq_hello', 'aa', 'bb', 1000)
+  await call('netq_hello', 'aa', 'bb', 1000, AGENT_SECRET)
   const state = async () => {
     const hash = await store.admin.hgetall(keys.state('link', host))
     return Object.fromEntries(Object.entries(hash).map(([key, text]) => [key, parseStoredRowText(text).row]))
@@ -167,7 +167,7 @@ describe('a batch', () => {
     const sample = 'A\tinterface-stats\tswp1\t{}'
     const measureOffset = async (behindMs: number, session: string, seq: number) => {
       const now = Date.now()
-      await call('netq_hello', 'aa', session, now - behindMs)
+      await call('netq_hello', 'aa', session, now - behindMs, AGENT_SECRET)
       await call('netq_push', session, seq - 1, seq, now - 60_000 - behindMs, '', sample)
       return Number((await readHostStats(host)).at(-1)!.t) - (now - 60_000)
     }
@@ -189,7 +189,7 @@ describe('a batch', () => {
     // could not reach a server.
     const now = Date.now()
     const behind = now - 946_684_830_000
-    await call('netq_hello', 'aa', 'e1', now - behind)
+    await call('netq_hello', 'aa', 'e1', now - behind, AGENT_SECRET)
     await call('netq_push', 'e1', 0, 1, now - behind - 60_000, '', 'P\tlink\ta\t{"mtu":1}')
     await call('netq_push', 'e1', 1, 2, now - behind - 3_600_000, '', 'P\tlink\tb\t{"mtu":1}')
     await call('netq_beat', 'e1', Date.now(), encodeHeartbeat())
@@ -205,14 +205,14 @@ describe('a batch', () => {
     await call('netq_push', 'e1', 2, 3, Date.now() + 3_600_000, '', 'P\tlink\tc\t{"mtu":1}')
     const [received, seen] = await readTimes('c')
     expect(seen).toBe(received)
-    await call('netq_hello', 'aa', 'e2', Date.now() + 3_600_000)
+    await call('netq_hello', 'aa', 'e2', Date.now() + 3_600_000, AGENT_SECRET)
     await call('netq_push', 'e2', 3, 4, 5, '', 'P\tlink\td\t{"mtu":1}')
     expect((await readTimes('d'))[1]).toBe(0)
   })
 
   test('replaces a sample time in the future with the time of receipt', async () => {
     const { host, call } = await createAgent()
-    await call('netq_hello', 'aa', 'ee', Date.now())
+    await call('netq_hello', 'aa', 'ee', Date.now(), AGENT_SECRET)
     await call('netq_push', 'ee', 0, 1, Date.now() + 3_600_000, '', 'A\tinterface-stats\tswp1\t{}')
     expect(Math.abs(Number((await readHostStats(host))[0]!.t) - Date.now())).toBeLessThan(60_000)
   })
@@ -340,27 +340,27 @@ test('the heartbeat interval is clamped, and defaults to 30 s', async () => {
 })
 
 describe('the writer of a host', () => {
-  test('keeps its name between two heartbeats, even with a long interval', async () => {
-    const { host, call } = await createAgent()
+  test('keeps a default name between two heartbeats, even with a long interval', async () => {
+    const { host, call } = await createAgent('switch')
     await call('netq_beat', 'bb', 1000, encodeHeartbeat({ heartbeatMs: 300000 }))
     const helloAfterSilence = async (ms: number) => {
       await store.admin.hset(keys.agent(host), 'seen', Date.now() - ms)
-      return call('netq_hello', 'cc', 'dd', 1000)
+      return call('netq_hello', 'cc', 'dd', 1000, 'o'.repeat(43))
     }
-    await expect(helloAfterSilence(890_000)).rejects.toThrow(/NAMEINUSE/)
+    await expect(helloAfterSilence(890_000)).rejects.toThrow(/NOTADMITTED/)
     expect((await helloAfterSilence(901_000))[0]).toBe('OK')
   })
 
   test('cannot be replaced by a second agent while it is alive', async () => {
-    const { call } = await createAgent()
-    await expect(call('netq_hello', 'cc', 'dd', 1000)).rejects.toThrow(
-      /NAMEINUSE another agent uses the hostname leaf\d+/,
+    const { call } = await createAgent('cumulus')
+    await expect(call('netq_hello', 'cc', 'dd', 1000, 'o'.repeat(43))).rejects.toThrow(
+      /NOTADMITTED another agent uses the hostname cumulus/,
     )
   })
 
   test('invalidates its previous session with each hello', async () => {
     const { apply, call, state } = await createAgent()
-    await call('netq_hello', 'aa', 'ee', 1000)
+    await call('netq_hello', 'aa', 'ee', 1000, AGENT_SECRET)
     await expect(apply(0, 1, 'P\tlink\tswp1\t{"mtu":1}')).rejects.toThrow(/FOREIGN/)
     expect(await state()).toEqual({})
   })

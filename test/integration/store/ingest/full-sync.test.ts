@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -11,7 +12,7 @@ afterAll(() => store.stop())
 
 test('a row that is deleted and re-added during a full sync survives it', async () => {
   const network = await store.as()
-  await network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', 1000)
+  await network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', 1000, AGENT_SECRET)
   const row = '{"mtu":1}'
   const syncRow = (key: string) => batchLineEncoders.syncRow('link', key, row)
   const payloads = [

@@ -4,6 +4,7 @@ import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -20,7 +21,9 @@ afterEach(() => store.stop())
 /** Activates limits, as the master does every second. */
 const tend = (limits: string) => store.admin.call('FCALL', 'netq_tend', 0, limits) as Promise<string[]>
 const hello = (host: string) =>
-  (network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now()) as Promise<string[]>).then(
+  (
+    network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET) as Promise<string[]>
+  ).then(
     ([status]) => status,
     (error: Error) => error.message,
   )
@@ -225,7 +228,9 @@ test('a network client cannot set limits', async () => {
 
 test('oversized session IDs and numbers are rejected', async () => {
   const long = '0'.repeat(100_000)
-  await expect(network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', long, 1)).rejects.toThrow(/^REFUSED/)
+  await expect(network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', long, 1, AGENT_SECRET)).rejects.toThrow(
+    /^REFUSED/,
+  )
   await hello('leaf01')
   for (const numbers of [`${long} 1 1`, `0 ${long}1 1`, `0 1 ${long}1`])
     await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...numbers.split(' '), '', put('a'))

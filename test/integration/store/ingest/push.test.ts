@@ -14,6 +14,7 @@ import {
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
@@ -40,7 +41,7 @@ function buildBatches(payloads: readonly string[], lastSeq = 0): Batch[] {
 /** Registers a new host, and returns helpers to push to it and to read its state and log. */
 async function createAgent() {
   const host = `spine${++hosts}`
-  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', 1000)
+  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', 1000, AGENT_SECRET)
   const log = async () => (await readLog(store.admin, keys.log)).filter((entry) => entry.host === host)
   const state = async (table = 'link') => {
     const stored = await store.admin.hgetall(keys.state(table, host))
@@ -137,7 +138,7 @@ describe('netq_push', () => {
 
   test('rejects a superseded session', async () => {
     const { host, push, log } = await createAgent()
-    await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'cc', 1000)
+    await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'cc', 1000, AGENT_SECRET)
     await expect(push(buildBatches([put('a', 1)]))).rejects.toThrow(/^FOREIGN/)
     expect(await log()).toEqual([])
   })
@@ -249,7 +250,7 @@ describe('IngestSession', () => {
     const redis = await connect({ host: store.address, port: REDIS_PORT })
     const session = new IngestSession(store.address, redis, `leaf${++hosts}`, randomUUID())
     try {
-      expect((await session.hello(Date.now())).lastAppliedSeq).toBe(0)
+      expect((await session.hello(Date.now(), { secret: AGENT_SECRET })).lastAppliedSeq).toBe(0)
       expect((await session.push(buildBatches(payloads), 2)).lastAppliedSeq).toBe(3)
       expect(await lastEntries(3)).toEqual(payloads.map((text, i) => ({ seq: i + 1, text, resent: i < 2 })))
       const malformed = [put('a', 4), 'P\tlink\ta', put('a', 5)]

@@ -6,6 +6,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { LatestSampleReader } from '../../../../src/store/read/latest-samples.ts'
 import { createSampleAccess } from '../../../../src/store/read/sample-access.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -25,7 +26,7 @@ afterAll(() => store.stop())
 async function createAgent() {
   const host = `leaf${++hosts}`
   const call = (name: string, ...args: (string | number)[]) => network.call('FCALL', name, 0, host, ...args)
-  await call('netq_hello', 'aa', 'bb', Date.now())
+  await call('netq_hello', 'aa', 'bb', Date.now(), AGENT_SECRET)
   let seq = 0
   return {
     host,

@@ -40,6 +40,7 @@ const FORMAT_2 = {
     'probes-chosen': '1',
     enrollment: 'token',
     'enrollment-chosen': '1',
+    'read-access': 'enrolled',
   },
   snapshots: FORMAT_1.moments,
   'enrollment-tokens': FORMAT_1['enrolment-tokens'],

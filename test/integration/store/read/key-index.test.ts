@@ -8,6 +8,7 @@ import { KeyIndex } from '../../../../src/store/read/key-index.ts'
 import { LocalStoreReader } from '../../../../src/store/read/reader.ts'
 import { formatRowKey, type Row } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
@@ -28,7 +29,7 @@ const sequenceNumbers = new Map<string, number>()
 async function push(host: string, lines: readonly string[]): Promise<void> {
   const prev = sequenceNumbers.get(host) ?? 0
   sequenceNumbers.set(host, prev + 1)
-  if (prev === 0) await store.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  if (prev === 0) await store.admin.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   const reply = await store.admin.call(
     'FCALL',
     'netq_push',

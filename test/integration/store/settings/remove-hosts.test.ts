@@ -5,6 +5,7 @@ import { batchLineEncoders, parseBatchPayload } from '../../../../src/base/proto
 import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { removeHosts } from '../../../../src/store/settings/remove-hosts.ts'
+import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -20,7 +21,7 @@ afterEach(() => store.stop())
 
 /** Creates a host with two tables and a full sync in progress. */
 async function createHost(name: string): Promise<void> {
-  await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
+  await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now(), AGENT_SECRET)
   const payload = [
     batchLineEncoders.put('link', 'swp1', '{"mtu":1500}'),
     batchLineEncoders.put('a-made-up-one', 'x', '{}'),
@@ -82,7 +83,7 @@ test('waits longer for a host with a slow heartbeat, and a returning host starts
     batchLineEncoders.put('link', 'swp1', '{}'),
   )
   await expect(late).rejects.toThrow(/^FOREIGN /)
-  expect(await network.call('FCALL', 'netq_hello', 0, 'slow', 'aa', 'cc', Date.now())).toEqual([
+  expect(await network.call('FCALL', 'netq_hello', 0, 'slow', 'aa', 'cc', Date.now(), AGENT_SECRET)).toEqual([
     'OK',
     '0',
     '',

@@ -33,6 +33,20 @@ function usage(
   }
 }
 
+test("unaccepted hosts take at most half of an accepted host's share", () => {
+  const divide = (hosts: number, unacceptedHosts: number) => {
+    const retention = new StreamRetention()
+    retention.adapt({ ...usage(0.9, all), most: 1e10, taken: 9e9, hosts, unacceptedHosts }, NOW)
+    return retention
+  }
+  const { fairBytesPerSecond, rowQuotaBytes } = divide(200, 0)
+  expect(divide(5100, 5000)).toMatchObject({
+    fairBytesPerSecond,
+    rowQuotaBytes,
+    unaccepted: { rowQuotaBytes: divide(5100, 0).rowQuotaBytes, sharedBytes: 2.5e9 },
+  })
+})
+
 /** Returns the retention of both streams after this many seconds. */
 function retentionAfter(share: number, seconds: number, reach: PerStream, sizes?: PerStream): PerStream {
   const retention = new StreamRetention()
