@@ -119,9 +119,6 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
     }
     const access = new ReadAuthorizer(this.dispatcher.readStore, new TokenAuthenticator(tokenDeps))
     const store = startStoreWatcher(this.deps)
-    startLoop(this.deps, 'read access', () => access.poll(), {
-      triggers: [store.watch((keys) => [keys.scalarsChanged])],
-    })
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
     // The client's name only serves fair queuing. The console runs as the service user and names the user
@@ -134,12 +131,7 @@ export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
       }),
     })
     const local = routeByPath(createQueryRpcListener(shared), localRest)
-    const server = createServer(
-      admitLocalReaders(
-        { paths, log, accountOf },
-        shared.latency.serve(access.anonymousReaders.serve(local)),
-      ),
-    )
+    const server = createServer(admitLocalReaders({ paths, log, accountOf }, shared.latency.serve(local)))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
     await standby.listen(server, () => listenOnPublicSocket(server, paths.netqdSocket))

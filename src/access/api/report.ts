@@ -25,7 +25,6 @@ import { backupRecipientSetting } from '../../settings/backup-recipients/schema.
 import { listDisclosedDevices } from '../../settings/devices/jump-credential.ts'
 import { enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import { listUnreachableMembers } from '../../settings/read-access/section.ts'
-import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { readDevicesWithCredentials } from '../../store/settings/devices.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { readReadAccess, readScalarSetting } from '../../store/settings/scalar.ts'
@@ -53,10 +52,9 @@ async function findStoredWeaknesses(
   poll: ClusterPollResult,
 ): Promise<SecurityFinding[]> {
   const store = await openLocalStore(deps)
-  const [enrollment, readAccess, hosts, tokens, recipients] = await Promise.all([
+  const [enrollment, readAccess, tokens, recipients] = await Promise.all([
     readScalarSetting(store, enrollmentSetting),
     readReadAccess(store),
-    readHostIdentities(store),
     readNamedRecords(store, apiTokenSetting),
     readNamedRecords(store, backupRecipientSetting),
   ])
@@ -65,16 +63,7 @@ async function findStoredWeaknesses(
   const { redis } = poll.mine
   if (redis?.role !== 'master' && !redis?.linkUp)
     findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
-  if (readAccess === 'open') findings.push(create('open-read-access'))
-  if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
-  const addHosts = (
-    code: 'hosts-without-secret' | 'hosts-known-by-address',
-    matches: (host: HostIdentity) => boolean,
-  ) => {
-    const names = hosts.filter(matches).map(({ hostname }) => hostname)
-    if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
-  }
-  addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
+  if (enrollment === 'open') findings.push(create('open-enrollment'))
   const disclosed = listDisclosedDevices(await readDevicesWithCredentials(store))
   if (disclosed.length > 0)
     findings.push(create('passwords-disclosed-to-jump-hosts', truncateHostList(disclosed)))

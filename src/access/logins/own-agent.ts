@@ -7,7 +7,7 @@ import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { LoginEdit, LoginEditResult } from '../definitions/agent-login.ts'
 import { REVOKED_OWNER } from '../definitions/agent-login.ts'
 import type { AuditEvent } from '../definitions/audit-events.ts'
-import { parseNodeIdentity } from '../definitions/read-access.ts'
+import { parseNodeHostname } from '../definitions/read-access.ts'
 
 export interface OwnAgentDeps {
   readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken' | 'agentStatus' | 'nodeIdentity'>
@@ -70,11 +70,9 @@ function describeOwnAgent(
 ): ServerHost | undefined {
   const servers = parseJsonObject(readIfRegularFile(paths.agentStatus))?.servers
   if (!Array.isArray(servers) || !members.some((member) => servers.includes(member))) return undefined
-  const identity = parseNodeIdentity(readIfRegularFile(paths.nodeIdentity)?.split('\n')[0] ?? '')
+  const host = parseNodeHostname(readIfRegularFile(paths.nodeIdentity)?.split('\n')[0] ?? '')
   const secret = hashFile(paths.agentSecret)
-  // An agent under a default hostname presents no secret.
-  if (!identity?.credential || !secret) return undefined
-  return { host: identity.hostname, server: self, fingerprint, secret }
+  return host && secret ? { host, server: self, fingerprint, secret } : undefined
 }
 
 /** Returns the SHA-1 by which the store knows the secret or the token in a file. */

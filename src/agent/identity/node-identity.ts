@@ -1,6 +1,4 @@
-import { createHash } from 'node:crypto'
 import { deriveAgentLogin } from '../../access/definitions/agent-login.ts'
-import { deriveReadCredential, formatNodeIdentity } from '../../access/definitions/read-access.ts'
 import { replaceFileForServiceGroup } from '../../base/platform/accounts.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -23,15 +21,9 @@ export class NodeIdentityPublisher {
   }
 
   /** Writes the file at the first call and when the secret changes. A failed write is tried again. */
-  publish(secret: string | undefined): void {
+  publish(secret: string): void {
     const { paths, host, log } = this.options
-    const hostname = normalizeHostname(host)
-    const digest = secret && createHash('sha1').update(secret).digest('hex')
-    const identity = formatNodeIdentity({
-      hostname,
-      ...(digest ? { credential: deriveReadCredential(digest, hostname) } : {}),
-    })
-    const text = secret ? `${identity}\n${deriveAgentLogin(secret).readKey}` : identity
+    const text = `${normalizeHostname(host)}\n${deriveAgentLogin(secret).readKey}`
     if (text === this.published) return
     try {
       replaceFileForServiceGroup(paths, paths.nodeIdentity, `${text}\n`)

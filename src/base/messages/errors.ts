@@ -190,10 +190,12 @@ const unauthorized = {
   'reader-not-enrolled': defineMessage(
     { address: safeNameSchema },
     (f) =>
-      `Read access is limited to enrolled nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq accept agent <hostname>. Behind NAT, a node needs a unique hostname. Other clients need a token: netq add api-token <name>`,
+      `Read access is limited to accepted nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq accept agent <hostname>. Other clients need a token: netq add api-token <name>`,
   ),
-  'sites-need-identity': fixedMessage(
-    'Only enrolled nodes and API tokens may query other sites, even if read access is open. On a node, check that its agent is connected: netq config show server',
+  'reader-not-accepted': defineMessage(
+    { hostname: safeTextSchema, fingerprint: safeTextSchema },
+    (f) =>
+      `${f.hostname} joined without an enrollment token, so it may report but not query. To accept it, run on a telemetry server: netq accept agent ${f.hostname} fingerprint ${f.fingerprint}`,
   ),
   'reader-needs-token': fixedMessage(
     'Read access is limited to API tokens. To create one, run on a telemetry server: netq add api-token <name>. Then enter it on the node: sudo netq config add api-token',

@@ -17,23 +17,8 @@ const formatHosts = (f: { readonly hosts: readonly string[]; readonly more: numb
 
 /** The findings of `netq config ts show security`: each is a weakness with its consequence, or an unknown. */
 export const securityFindings = defineCatalog({
-  'open-read-access': fixedMessage(
-    'Read access is open. Any host that reaches port 9002 can read all telemetry and history, including the running configurations, and run SQL.',
-  ),
-  'open-enrollment': defineMessage(
-    { canRead: booleanFactSchema },
-    (f) =>
-      `Enrollment is open. Any host can enroll${f.canRead ? ', report false data, and read all telemetry as an enrolled node' : ' and report false data'}.`,
-  ),
-  'hosts-without-secret': defineMessage(
-    hosts,
-    (f) =>
-      `Hosts without an agent secret: ${formatHosts(f)}. Another agent can take such a hostname if it knows the agent's ID or, while enrollment is open, after 90 s of silence.`,
-  ),
-  'hosts-known-by-address': defineMessage(
-    hosts,
-    (f) =>
-      `Hosts whose queries are recognized by address alone: ${formatHosts(f)}. Any host that takes or shares such an address can read all telemetry.`,
+  'open-enrollment': fixedMessage(
+    'Enrollment is open. Any host can join as unaccepted. It reads nothing, but can report false data, which raises alerts.',
   ),
   'passwords-disclosed-to-jump-hosts': defineMessage(
     hosts,
@@ -107,16 +92,7 @@ const FORWARD_AUDIT_COMMAND = 'netq set audit-syslog <ip> protocol tls ca <file>
 const REMEDIES: Readonly<
   Record<SecurityFinding['code'], readonly [status: 'weak' | 'unknown', fix: string]>
 > = {
-  'open-read-access': ['weak', 'netq set read-access enrolled'],
   'open-enrollment': ['weak', 'netq set enrollment token'],
-  'hosts-without-secret': [
-    'weak',
-    'upgrade each node and give it a unique hostname; if it is gone: netq decommission <hostname>',
-  ],
-  'hosts-known-by-address': [
-    'weak',
-    'upgrade each node and give it a unique hostname, or: netq set read-access token',
-  ],
   'passwords-disclosed-to-jump-hosts': [
     'weak',
     'netq add device <address> credential <name> jump-credential <other-name>, and then change the password',

@@ -1,36 +1,33 @@
+import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import {
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
-  parseNodeIdentity,
+  parseNodeHostname,
 } from '../../access/definitions/read-access.ts'
 import { getRemoteAddress } from '../../base/http/connection-limiter.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
+import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { readLoginOwner } from '../../store/read/acceptance.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'
-import { AnonymousReaderLog } from './anonymous-reader-log.ts'
-import { NodeRecognizer, type StoreRead } from './node-recognizer.ts'
 
 /** A Redis that hangs counts as down after this long, well before a node gives up on this server. */
-const SETTING_TIMEOUT_MS = 1000
+const STORE_TIMEOUT_MS = 1000
 
+type StoreRead = <T>(operation: (handle: StoreHandle) => Promise<T>) => Promise<T>
 type TokenCheck = Pick<TokenAuthenticator, 'authenticate' | 'authorize'>
 
 /** Applies the read-access setting to the queries that arrive from the network. */
 export class ReadAuthorizer {
-  readonly anonymousReaders: AnonymousReaderLog
   private readonly read: StoreRead
   private readonly tokens: TokenCheck
-  private readonly nodes: NodeRecognizer
-  private lastKnownMode: ReadAccessMode | undefined
 
   constructor(read: StoreRead, tokens: TokenCheck) {
     this.read = read
     this.tokens = tokens
-    this.nodes = new NodeRecognizer(read)
-    this.anonymousReaders = new AnonymousReaderLog(this.nodes)
   }
 
   /** Rejects unless the client may run the query. A token that is presented decides alone, in every mode. */
@@ -38,44 +35,26 @@ export class ReadAuthorizer {
     const { headers, socket } = incoming
     if (headers.authorization !== undefined)
       return this.tokens.authorize(incoming, await this.tokens.authenticate(incoming), request)
-    const address = getRemoteAddress(socket)
-    const node = parseNodeIdentity(String(headers[NODE_IDENTITY_HEADER] ?? ''))
-    const client = { address, node, readKey: String(headers[NODE_KEY_HEADER] ?? '') }
-    switch (await this.fetchMode()) {
-      case undefined:
-        throw new ApiError(apiErrors.create('read-access-unknown'))
-      case 'open':
-        // The stored tokens of other sites must not open those to everyone.
-        if (request.site !== undefined && !(await this.nodes.isEnrolled(client)))
-          throw new ApiError(apiErrors.create('sites-need-identity'))
-        return void this.anonymousReaders.observe(client)
-      case 'token':
-        throw new ApiError(apiErrors.create('reader-needs-token'))
-      case 'enrolled':
-        if (!(await this.nodes.isEnrolled(client)))
-          throw new ApiError(apiErrors.create('reader-not-enrolled', { address }))
-    }
+    const hostname = parseNodeHostname(String(headers[NODE_IDENTITY_HEADER] ?? '')) ?? ''
+    const keyHash = hash('sha256', String(headers[NODE_KEY_HEADER] ?? ''))
+    const [mode, owner] =
+      (await this.readIfUp((store) =>
+        Promise.all([readReadAccess(store), readLoginOwner(store, hostname, keyHash)]),
+      )) ?? []
+    if (mode === undefined) throw new ApiError(apiErrors.create('read-access-unknown'))
+    if (mode === 'token') throw new ApiError(apiErrors.create('reader-needs-token'))
+    if (!owner)
+      throw new ApiError(apiErrors.create('reader-not-enrolled', { address: getRemoteAddress(socket) }))
+    if (owner.isAccepted) return
+    const fingerprint = formatAgentFingerprint(owner.digest)
+    throw new ApiError(apiErrors.create('reader-not-accepted', { hostname, fingerprint }))
   }
 
-  /** Renews the last known setting, for a server that gets no queries. It has no deadline. */
-  async poll(): Promise<number> {
-    await this.fetchMode()
-    return Infinity
-  }
-
-  /** Returns the last known setting while Redis is down, and undefined if there is none. */
-  private async fetchMode(): Promise<ReadAccessMode | undefined> {
-    const { promise: settled, resolve } = Promise.withResolvers<void>()
-    const timer = setTimeout(resolve, SETTING_TIMEOUT_MS)
-    this.read(readReadAccess)
-      .then((mode) => {
-        this.lastKnownMode = mode
-      })
-      // The control loop reports a Redis that is down.
-      .catch(() => {})
-      .finally(resolve)
-    await settled
-    clearTimeout(timer)
-    return this.lastKnownMode
+  /** Resolves to undefined while Redis is down, which the control loop reports. */
+  private readIfUp<T>(operation: (handle: StoreHandle) => Promise<T>): Promise<T | undefined> {
+    const { promise, resolve } = Promise.withResolvers<T | undefined>()
+    const timer = setTimeout(() => resolve(undefined), STORE_TIMEOUT_MS)
+    this.read(operation).then(resolve, () => resolve(undefined))
+    return promise.finally(() => clearTimeout(timer))
   }
 }

@@ -12,9 +12,6 @@ export const aliveRoute = { path: '/v1/alive' } as const
 /** On the Unix socket: responds with QueryLatencies. */
 export const queryLatencyRoute = { path: '/v1/latency' } as const
 
-/** On the Unix socket: lists the clients that have recently queried without credentials. */
-export const anonymousReadersRoute = { path: '/v1/anonymous-readers' } as const
-
 /** GET on port 9002: the network's metrics for Prometheus. */
 export const networkMetricsRoute = { path: '/metrics' } as const
 

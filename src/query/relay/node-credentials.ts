@@ -1,9 +1,8 @@
 import { statSync } from 'node:fs'
 import {
-  formatNodeIdentity,
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
-  parseNodeIdentity,
+  parseNodeHostname,
 } from '../../access/definitions/read-access.ts'
 import { readNodeApiToken } from '../../base/config/node-api-token.ts'
 import { readFileIfExists } from '../../base/platform/files.ts'
@@ -44,13 +43,11 @@ function readAgentIdentity({ nodeIdentity: path }: CredentialPaths): NodeCredent
   try {
     const text = readFileIfExists(path)
     if (text === undefined) return anonymous
-    const [first = '', readKey] = text.trim().split('\n')
-    const identity = parseNodeIdentity(first)
-    if (!identity || (readKey !== undefined && !/^[\da-f]{64}$/.test(readKey)))
-      throw new Error('it is corrupt')
+    const [first = '', readKey = ''] = text.trim().split('\n')
+    const hostname = parseNodeHostname(first)
+    if (!hostname || !/^[\da-f]{64}$/.test(readKey)) throw new Error('it is corrupt')
     const isEnrolling = Math.abs(Date.now() - statSync(path).mtimeMs) < ENROLLING_MS
-    const key = readKey === undefined ? {} : { [NODE_KEY_HEADER]: readKey }
-    return { headers: { [NODE_IDENTITY_HEADER]: formatNodeIdentity(identity), ...key }, isEnrolling }
+    return { headers: { [NODE_IDENTITY_HEADER]: hostname, [NODE_KEY_HEADER]: readKey }, isEnrolling }
   } catch (error) {
     const advice = `This node cannot use ${path} (${errorMessage(error)}). To recreate it, run: sudo netq config restart agent`
     return { ...anonymous, advice }

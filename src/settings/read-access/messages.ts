@@ -3,7 +3,7 @@ import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages
 import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from './modes.ts'
 
 export const readAccessErrors = withHttpStatus(400, {
-  'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
+  'bad-read-access': fixedMessage('Read access must be enrolled or token. Nothing was changed.'),
 })
 
 export const readAccessResults = {

@@ -40,7 +40,5 @@ export async function fetchReadAccessStatus(deps: LocalStoreDeps): Promise<ReadA
 
 export function formatReadAccessStatus({ readAccess: mode }: ReadAccessStatus): string {
   if (mode === null) return "Read access is unknown: this server's Redis is down or has no data yet.\n"
-  const setting = `Read access is ${mode}: ${READ_ACCESS_DESCRIPTIONS[mode]}.`
-  if (mode === 'open') return `${setting} For details: netq config ts show security\n`
-  return `${setting}\n`
+  return `Read access is ${mode}: ${READ_ACCESS_DESCRIPTIONS[mode]}.\n`
 }

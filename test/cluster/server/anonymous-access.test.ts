@@ -136,9 +136,7 @@ test('9002 refuses every query and route, except liveness, enrollment and the st
     'base/protocol',
     ...['access', 'cluster', 'console', 'detect', 'notifier'].map((name) => `${name}/definitions`),
   )
-  expect(paths).toEqual(
-    expect.arrayContaining(['/v1/show', '/v1/latency', '/v1/anonymous-readers', '/metrics']),
-  )
+  expect(paths).toEqual(expect.arrayContaining(['/v1/show', '/v1/latency', '/metrics']))
   const body = JSON.stringify({ question: 'agents', args: {} })
   expect(await listServed(QUERY_HTTPS_PORT, [...withMethods(paths), ...listRestRoutes()], body)).toEqual([
     'GET /api/v1/openapi.json',

@@ -4,9 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createChildProcessSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/base/platform/paths.ts'
-import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { connect } from '../../support/connection.ts'
 import { fetchRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
 
@@ -98,15 +96,40 @@ test('a new cluster refuses anonymous queries, and says what to run', async () =
   })
 })
 
-test.each(['switch', 'leaf01'])('the node %s can query right after its agent starts', async (hostname) => {
-  await restartAgentAs(hostname)
-  expect(await onNode('show agents')).toMatchObject({ status: 0, out: expect.stringContaining(hostname) })
-  // A default hostname has no secret, and so no credential.
-  expect(readFileSync(node.nodeIdentity, 'utf8')).toMatch(
-    hostname === 'switch' ? /^switch\n$/ : /^leaf01 \w{64}\n\w{64}\n$/,
+test('a node without a token reports, and can query once it is accepted', async () => {
+  await restartAgentAs('switch')
+  await expect.poll(async () => (await netq('show agents')).out).toMatch(/^switch +Fresh .* unaccepted$/m)
+  const [, fingerprint] = /^Agent fingerprint: (\S+)$/m.exec((await onNode('config show server')).out)!
+  const command = `accept agent switch fingerprint ${fingerprint}`
+  expect(await onNode('show agents')).toEqual({
+    status: 3,
+    out: '',
+    err: expect.stringContaining(`netq ${command}\n`),
+  })
+  expect((await netq('status')).out).toMatch(/^Unaccepted: switch\. .*: netq accept agent switch$/m)
+  expect(JSON.parse((await netq('show enrollment json')).out).unaccepted).toEqual([
+    { hostname: 'switch', fingerprint },
+  ])
+  expect((await netq('accept agent switch')).out).toContain(
+    `switch would be accepted, with fingerprint ${fingerprint}.`,
   )
+  expect(await netq(`${command} yes`)).toMatchObject({ status: 0 })
+  await expect
+    .poll(() => onNode('show agents'))
+    .toMatchObject({ status: 0, out: expect.not.stringContaining('unaccepted') })
+  expect(readFileSync(node.nodeIdentity, 'utf8')).toMatch(/^switch\n\w{64}\n$/)
   expect(statSync(node.nodeIdentity).mode & 0o027).toBe(0)
   expect(await readStatus(0)).toBe(401)
+})
+
+test('a node with a token can query right after its agent starts, and so can one that gets it later', async () => {
+  await restartAgentAs('leaf01')
+  await expect.poll(async () => (await onNode('show agents')).err).toContain('netq accept agent leaf01')
+  writeFileSync(node.agentToken, (await netq('add enrollment-token rack7')).out, { mode: 0o600 })
+  expect(await onNode('config restart agent')).toMatchObject({ status: 0 })
+  await expect.poll(() => onNode('show agents')).toMatchObject({ status: 0 })
+  await restartAgentAs('leaf02')
+  expect(await onNode('show agents')).toMatchObject({ status: 0, out: expect.stringContaining('leaf02') })
 })
 
 test('with token, a node needs a token, and its scope applies', async () => {
@@ -145,76 +168,19 @@ test('a restore warns if the backup had stricter read access or enrollment', asy
 })
 
 test('the security report lists each weak setting, and changes no exit status', async () => {
-  await setReadAccess('open', 200)
-  expect(await listFindings()).toEqual(
-    expect.arrayContaining(
-      ['open-read-access', 'open-enrollment', 'clear-text-permitted', 'hosts-without-secret'].map(
-        (code) => `weak ${code}`,
-      ),
-    ),
-  )
+  expect(await listFindings()).toContain('weak open-enrollment')
   expect((await netq('config ts show security')).out).toContain(
-    'run SQL.\n  Fix: netq set read-access enrolled\n',
+    'raises alerts.\n  Fix: netq set enrollment token\n',
   )
   await expect.poll(() => netq('config ts check')).toMatchObject({ status: 0 })
 })
 
-test('harden changes nothing while a server cannot be reached, and says what is unknown', async () => {
-  const { services, address } = cluster.getServer('ts03')
+test('the security report says what is unknown while a server cannot be reached', async () => {
+  const { services } = cluster.getServer('ts03')
   await services.stop('cts-auth')
-  const { status, out } = await netq('config ts harden yes')
-  expect(status).toBe(1)
-  expect(out).toContain(`Unknown: ${address} cannot list its anonymous readers`)
-  expect(await listFindings()).toEqual(
-    expect.arrayContaining(['weak open-enrollment', 'unknown servers-unchecked']),
-  )
+  expect(await listFindings()).toContain('unknown servers-unchecked')
   await services.start('cts-auth')
   await cluster.waitUntilHealthy('ts02')
-})
-
-test('harden first lists who would be locked out, and then locks out only those', async () => {
-  await queryAsStranger(2)
-  expect(await onNode('show agents')).toMatchObject({ status: 0 })
-  const clearTextClient = await connect({
-    host: cluster.addresses[0]!,
-    port: REDIS_PORT,
-    localAddress: stranger,
-  })
-  const readPlan = async (line: string, status: number) => {
-    let plan = ''
-    await until(`${line} prints a plan`, async () => {
-      const result = await netq(line)
-      plan = result.out
-      return result.status === status && !plan.includes('Cannot ')
-    })
-    return plan
-  }
-  const plan = await readPlan('config ts harden dry-run', 0)
-  expect(plan.match(/^Plan: .*/gm)).toHaveLength(3)
-  expect(plan).toContain('Left out: set store-access enrolled, because the agent of switch cannot log in.')
-  expect(plan.match(/^Locked out: .*/gm)).toEqual([
-    expect.stringContaining(`${stranger} is not recognized as an enrolled node, and sent 2 queries`),
-  ])
-  expect(plan).toMatch(new RegExp(`^Disconnected: .*${stranger}`, 'm'))
-  expect(plan.match(/^Unknown: \S+ knows its readers only since/gm)).toHaveLength(3)
-  clearTextClient.disconnect()
-
-  // An interrupted run leaves such a partly hardened state. An unconfirmed run changes nothing.
-  await netq('set enrollment approve')
-  expect(await readPlan('config ts harden', 1)).toContain('Plan: set read-access enrolled (now open).')
-  expect(await readStatus(0)).toBe(200)
-  expect((await readPlan('config ts harden yes', 0)).match(/^ {2}set .*/gm)).toEqual([
-    '  set read-access enrolled',
-    '  set clear-text refused',
-  ])
-  await expect.poll(() => netq('revoke agent switch')).toMatchObject({ status: 0 })
-  await expect.poll(() => readPlan('config ts harden yes', 0)).toContain('  set store-access enrolled\n')
-  await expect
-    .poll(listFindings)
-    .toSatisfy((codes: string[]) => !/open-|clear-text|unknown/.test(codes.join()))
-  expect(await readStatus(0)).toBe(401)
-  expect(await onNode('show agents')).toMatchObject({ status: 0 })
-  expect(await readPlan('config ts harden', 0)).toContain('already restricted. Nothing was changed.')
 })
 
 test('a node keeps its access when it rotates its secret', async () => {

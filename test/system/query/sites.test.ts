@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,7 @@ import type { LabCluster } from '../../../lab/cluster/cluster.ts'
 import { enterNetworkNamespace } from '../../../lab/cluster/enter-namespace.ts'
 import { installFakePam, PASSWORD } from '../../../lab/cluster/fake-pam.ts'
 import { expectSuccess } from '../../../lab/cluster/form.ts'
-import { AGENTS_ADDRESS, SPARE_ADDRESS } from '../../../lab/cluster/netns.ts'
+import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
 import {
   addSite,
   createNamespacedSites,
@@ -151,18 +151,8 @@ test('a client gains nothing through the sites that it could not ask here', asyn
   expect(JSON.parse((await ask('agents?site=oslo')).body).agents).toMatchObject([{ site: 'oslo' }])
   for (const path of ['check-agents?site=all', 'agents?site=paris&around=1s', 'outages?site=paris'])
     expect((await ask(path)).status, path).toBe(403)
-  await london.openReadAccess()
-  // The agents' own address counts as an enrolled node.
-  const [command, ...inside] = network.inside(AGENTS_ADDRESS)
-  execFileSync(command!, [...inside, 'ip', 'addr', 'add', `${SPARE_ADDRESS}/24`, 'dev', 'eth0'])
-  const post = (request: object) =>
-    fetchRest(host!, '/v1/show', {
-      method: 'POST',
-      localAddress: SPARE_ADDRESS,
-      body: JSON.stringify({ ...request, args: {} }),
-    })
-  await until('anonymous clients may read', async () => (await post({ question: 'agents' })).status === 200)
-  expect((await post({ question: 'sites:agents', site: 'paris' })).status).toBe(401)
+  const body = JSON.stringify({ question: 'sites:agents', site: 'paris', args: {} })
+  expect((await fetchRest(host!, '/v1/show', { method: 'POST', body })).status).toBe(401)
 })
 
 test('a deleted token makes the site unknown until it is replaced', async () => {

@@ -67,6 +67,10 @@ test("a node's agent reports, and its netqd relays queries", async () => {
   const services = createChildProcessSupervisor(cluster.node, process.env, network.inside(NODE_ADDRESS))
   onTestFinished(async () => void (await Promise.all([services.stop('netq-agent'), services.stop('netqd')])))
   await Promise.all([services.start('netq-agent'), services.start('netqd')])
+  await until(
+    'the node is accepted',
+    async () => (await cluster.netq('ts01', 'accept', 'agent', '*', 'yes')).status === 0,
+  )
   await until("the node's address is shown", async () => {
     const out = await expectSuccess(cluster.netq('node', 'show', 'ipv6', 'addresses'))
     return out.includes(`${NODE_ADDRESS}/64`)

@@ -26,10 +26,9 @@ const CASES = [
   },
   {
     name: 'read-access',
-    usage: 'set read-access (open|enrolled|token)',
+    usage: 'set read-access (enrolled|token)',
     invalid: 'bad-read-access',
     values: {
-      open: ['read-access-set'],
       enrolled: ['read-access-set'],
       token: ['read-access-set', 'nodes-need-token'],
     },

@@ -4,8 +4,12 @@ import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import {
+  admitLabReader,
+  LAB_READER_HEADERS,
+  writeLabReaderIdentity,
+} from '../../../../lab/cluster/lab-reader.ts'
 import { LabServer } from '../../../../lab/cluster/server.ts'
 import { callDaemon } from '../../../../src/base/http/client/rpc-client.ts'
 import {
@@ -34,14 +38,8 @@ beforeEach(async () => {
   nodeServices = createChildProcessSupervisor(node)
   await Promise.all(servers.map((server) => server.start()))
   // This node runs no agent. test/cluster/server/read-access.test.ts covers the other modes.
-  for (const { name, paths } of servers)
-    await until(`read access is open on ${name}`, async () => {
-      const env = { ...process.env, NETQ_ROOT: paths.root, NETQ_DEMO: '' }
-      await promisify(execFile)(process.execPath, [program, ...'set read-access open'.split(' ')], {
-        env,
-      })
-      return true
-    })
+  await Promise.all(servers.map(admitLabReader))
+  writeLabReaderIdentity(node)
 })
 afterEach(async () => {
   await nodeServices.stop('netqd')
@@ -67,6 +65,7 @@ function post(host: string, path: string, body: string): Promise<string> {
       port: QUERY_HTTPS_PORT,
       path,
       method: 'POST',
+      headers: LAB_READER_HEADERS,
       rejectUnauthorized: false,
       agent: false,
     }
