@@ -265,8 +265,12 @@ function createDuplicateTest(
           anycastKey !== undefined &&
           owner.anycastKey === anycastKey &&
           !(anycastKey === TUNNEL && areMlagPeers(snapshot, hostname, owner.hostname) === false)
+        // A conflict between an accepted and an unaccepted host is a failure of the latter alone.
         const conflicts = (owner: Owner) =>
-          owner.hostname !== hostname && !isAnycast(owner) && !isByDesign(self, owner)
+          owner.hostname !== hostname &&
+          (snapshot.isAccepted(owner.hostname) || !snapshot.isAccepted(hostname)) &&
+          !isAnycast(owner) &&
+          !isByDesign(self, owner)
         const other = owners
           .get(key)!
           .find((owner) => conflicts(owner) && !mayShareByDesign(snapshot, self, owner))

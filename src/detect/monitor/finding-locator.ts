@@ -2,6 +2,7 @@ import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/expectations/routing-ports.ts'
+import { preferAccepted } from '../../network/state/address-claims.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -72,7 +73,9 @@ export class FindingLocator {
       snapshot.hostnames.flatMap((hostname) => snapshot.getLastKnownRows(addressTable, hostname)),
       ({ row }) => toBareAddress(row),
     )
-    const [owner, other] = new Set(this.owners.get(ip)?.map(({ hostname }) => hostname))
+    const [owner, other] = new Set(
+      preferAccepted(this.owners.get(ip) ?? [], snapshot).map(({ hostname }) => hostname),
+    )
     return other === undefined ? owner : undefined
   }
 

@@ -287,9 +287,10 @@ export class CheckMonitor {
     const accepted = new AcceptedFailures(await sources.alertMembers?.('accepted'))
     this.paths.noteAgents(agents, at)
     const statuses = listStatuses(agents, health, at)
-    const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
+    const describeAgent = ({ hostname, info, labels, unaccepted }: AgentRecord) => [
       hostname,
       labels,
+      unaccepted,
       Object.keys(info.unreadable ?? {}),
       info.unseen,
       Object.keys(info.leftOut ?? {}),

@@ -3,6 +3,7 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable } from '../../tables/routing/bgp.ts'
 import { memoizeByIdentity } from '../memo/identity-cache.ts'
+import { preferAccepted } from '../state/address-claims.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type Baseline, NO_SOURCES } from './baseline.ts'
 import { type DestinationKey, toAdjacencyKey } from './baseline-keys.ts'
@@ -100,8 +101,8 @@ export function observeAdjacencies(
   let owners: Map<string, { readonly hostname: string }[]> | undefined
   const findOwner = (address: string, local: string) => {
     owners ??= Map.groupBy(snapshot.allRows(addressTable), ({ row }) => toBareAddress(row))
-    const names = new Set(owners.get(address)?.map(({ hostname }) => hostname))
-    names.delete(local)
+    const others = owners.get(address)?.filter(({ hostname }) => hostname !== local) ?? []
+    const names = new Set(preferAccepted(others, snapshot).map(({ hostname }) => hostname))
     return names.size === 1 ? [...names] : []
   }
   for (const hostname of snapshot.hostnames)

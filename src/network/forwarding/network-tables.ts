@@ -337,6 +337,10 @@ export class NetworkTables {
     return this.isPolled(hostname) && !this.findBlocker(hostname, vxlanTable) ? this.vnis(hostname) : []
   }
 
+  isAccepted(hostname: string): boolean {
+    return this.snapshot.isAccepted(hostname)
+  }
+
   /** @param ip in canonical form */
   findPortsByIp(ip: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(ip)

@@ -5,6 +5,7 @@ import { parseTypedHostIp, parseTypedMac } from '../../base/text/net/typed-addre
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { preferAccepted } from '../state/address-claims.ts'
 import { findIngressPoints, type IngressPoint } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
@@ -94,7 +95,9 @@ export function findTraceStarts(
     const warning = pathWarnings.create('source-without-agent', { ip, hostname, interface: name })
     return { path: addPathWarning(startPath(hostname), warning), hostname, vrf: ingress.vrf, ingress }
   }
-  const found = local.some(isInVrf) ? local : findIngressPoints(network, ip).map(attach)
+  const found = local.some(isInVrf)
+    ? preferAccepted(local.filter(isInVrf), network)
+    : findIngressPoints(network, ip).map(attach)
   // An unnumbered link repeats the loopback's address, and a virtual gateway its SVI's neighbors.
   const starts = new Map(found.filter(isInVrf).map((start) => [`${start.hostname} ${start.vrf}`, start]))
   return starts.size > 0

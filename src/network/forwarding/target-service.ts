@@ -1,6 +1,7 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
+import { preferAccepted } from '../state/address-claims.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { type UntraceableReason, untraceableReasons } from './path-outcomes.ts'
 
@@ -22,7 +23,9 @@ export function selectServiceAddress(
 ): ServiceTarget | UntraceableReason {
   const all = network.searchRows(kubeServiceTable, 'name', name) ?? []
   const source = parsePrefix(from)
-  const node = source ? network.findPortsByIp(from)[0]?.hostname : network.resolveHost(from)
+  const node = source
+    ? preferAccepted(network.findPortsByIp(from), network)[0]?.hostname
+    : network.resolveHost(from)
   const own = all.filter(({ hostname }) => hostname === node)
   // A node that is behind may have an address that the service has given up.
   const byAddress = Map.groupBy(own.length > 0 ? own : all, ({ row }) => String(row.address))

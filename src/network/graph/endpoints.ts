@@ -129,6 +129,7 @@ interface FoundEndpoints {
 
 class EndpointFinder {
   private nodes = new Map<string, NodeEndpoints>()
+  private unaccepted = ''
   private found: FoundEndpoints | undefined
   private state: object | undefined
 
@@ -139,7 +140,9 @@ class EndpointFinder {
     }
     this.state = snapshot.identifyState('small')
     const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, readNode(snapshot, hostname)]))
+    const unaccepted = snapshot.hostnames.filter((hostname) => !snapshot.isAccepted(hostname)).join()
     const isSame =
+      unaccepted === this.unaccepted &&
       nodes.size === this.nodes.size &&
       nodes
         .entries()
@@ -147,19 +150,30 @@ class EndpointFinder {
           ([name, node]) => node === this.nodes.get(name) || isDeepStrictEqual(node, this.nodes.get(name)),
         )
     this.nodes = nodes
+    this.unaccepted = unaccepted
     if (!isSame || !this.found)
-      this.found = combineNodes([...nodes.keys()].sort(naturalCompare).map((name) => nodes.get(name)!))
+      this.found = combineNodes(
+        [...nodes.keys()].sort(naturalCompare).map((name) => nodes.get(name)!),
+        snapshot,
+      )
     return this.found
   }
 }
 
-function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
+/** An address of an accepted node stays its endpoint, whatever unaccepted nodes claim. */
+function combineNodes(nodes: readonly NodeEndpoints[], snapshot: NetworkState): FoundEndpoints {
   const addresses = nodes.flatMap((node) => node.addresses)
   const byIp = Map.groupBy(addresses, ({ ip }) => ip)
-  const virtualIps = new Set(nodes.flatMap((node) => node.virtualIps))
+  const virtualClaims = Map.groupBy(
+    nodes.flatMap(({ hostname, virtualIps }) => virtualIps.map((ip) => ({ hostname, ip }))),
+    ({ ip }) => ip,
+  )
+  const outranks = (own: string, other: string) => snapshot.isAccepted(own) && !snapshot.isAccepted(other)
+  const isVirtual = ({ ip, hostname }: FlowEndpoint) =>
+    virtualClaims.get(ip)?.some((other) => !outranks(hostname, other.hostname)) === true
   const hasOneOwner = ({ ip, hostname }: FlowEndpoint) =>
-    byIp.get(ip)!.every((other) => other.hostname === hostname)
-  const isUnique = (endpoint: FlowEndpoint) => !virtualIps.has(endpoint.ip) && hasOneOwner(endpoint)
+    byIp.get(ip)!.every((other) => other.hostname === hostname || outranks(hostname, other.hostname))
+  const isUnique = (endpoint: FlowEndpoint) => !isVirtual(endpoint) && hasOneOwner(endpoint)
   const routers = nodes.flatMap((node) => listRouterEndpoints(node, isUnique))
   const hosts: HostEndpoint[] = []
   const furtherAddresses: FurtherAddress[] = []
@@ -170,7 +184,7 @@ function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
       const { hostname, vrf, ip } = address
       const main = findMainAddress(mains, address)
       if (main && main.ip !== ip)
-        furtherAddresses.push({ hostname, vrf, ip, main, isVirtual: virtualIps.has(ip) })
+        furtherAddresses.push({ hostname, vrf, ip, main, isVirtual: isVirtual(address) })
     }
   }
   const bySubnet = Map.groupBy(addresses, ({ subnetText }) => subnetText)

@@ -358,6 +358,10 @@ export class NetworkState {
     return this.data.derived.polled
   }
 
+  isAccepted(hostname: string): boolean {
+    return !this.data.agents.get(hostname)?.unaccepted
+  }
+
   /** False if a node lacks one of these tables for good. What needs that table does not apply to it. */
   provides(tables: readonly Table[], hostname: string): boolean {
     const missing = this.data.agents.get(hostname)?.info.notProvided
@@ -414,9 +418,16 @@ export class NetworkState {
   /** Returns a text that changes with whatever a test can read about an agent, apart from times. */
   identifyAgent(hostname: string): string {
     const agent = this.data.agents.get(hostname)!
-    const { info, labels } = agent
+    const { info, labels, unaccepted } = agent
     const text = agentTexts.get(agent, () =>
-      JSON.stringify([info.unreadable, info.unseen, info.leftOut, labels, ...describeDevice(info)]),
+      JSON.stringify([
+        info.unreadable,
+        info.unseen,
+        info.leftOut,
+        labels,
+        unaccepted,
+        ...describeDevice(info),
+      ]),
     )
     return this.findLiveness(hostname)!.status + text
   }

@@ -3,6 +3,7 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import { parseTypedHostAddress } from '../../base/text/net/typed-address.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
+import { preferAccepted } from '../../network/state/address-claims.ts'
 import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -54,8 +55,10 @@ export const resolveAddressHandler = defineQuery(
     const unowned = [...inputs].map(normalize).filter((one) => parsePrefix(one) && !rowsByAddress.has(one))
     const wanted = new Set(vlan === undefined && matchesVrf('default') ? unowned : [])
     const services = await findServiceNames(store, hostnames, wanted, missing.record)
+    const unaccepted = new Set(agents.flatMap((agent) => (agent.unaccepted ? agent.hostname : [])))
+    const hosts = { isAccepted: (hostname: string) => !unaccepted.has(hostname) }
     const owners = [...inputs].flatMap((address): Owner[] => [
-      ...(rowsByAddress.get(normalize(address)) ?? []).map(({ hostname, row }) => {
+      ...preferAccepted(rowsByAddress.get(normalize(address)) ?? [], hosts).map(({ hostname, row }) => {
         return { address, hostname, interface: String(row.interface), vrf: String(row.vrf) }
       }),
       ...(services.get(normalize(address)) ?? []).map((name) => {

@@ -48,7 +48,7 @@ export interface CheckSourceIo {
 
 /** The agents' heartbeats are not among them: a change of status is written to the log. */
 const listCheckInputs: KeySelector = (keys) => [
-  ...[keys.log, keys.hosts, keys.labels, keys.baseline],
+  ...[keys.log, keys.hosts, keys.unaccepted, keys.labels, keys.baseline],
   ...[keys.checks, keys.blueprint, keys.intent, keys.control(suppressionSetting.key)],
 ]
 

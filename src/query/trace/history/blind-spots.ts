@@ -180,7 +180,7 @@ export class BlindSpots {
   getAgent(hostname: string, at: number): AgentRecord | undefined {
     const status = this.findStatus(hostname, at)
     if (!status) return undefined
-    const { formerName } = status
+    const { formerName, unaccepted } = status
     const info = addUncollectedTables(status.info)
     const failures = this.listSpots(hostname, at).flatMap(({ table, why }) =>
       table === undefined ? [] : [[table, { since: 0, why }] as const],
@@ -189,6 +189,7 @@ export class BlindSpots {
       ...PLACEHOLDER_AGENT_STATUS,
       hostname,
       ...(formerName && { formerName }),
+      ...(unaccepted && { unaccepted }),
       mark: 0,
       seen: this.explain(hostname, at) === undefined ? Number.MAX_SAFE_INTEGER : 0,
       info: {
