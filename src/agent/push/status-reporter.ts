@@ -89,7 +89,7 @@ export class PushStatusReporter {
     this.writeTimer = undefined
     const connection = this.current!
     const { statusFile, hasStats, state, spool, acks, log } = this.deps
-    const fingerprint = connection.asks && state.secret.fingerprint
+    const { fingerprint } = state.secret
     const status: AgentStatusFile = {
       pid: process.pid,
       updated: Date.now(),

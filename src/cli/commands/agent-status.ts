@@ -94,6 +94,7 @@ export function listAgentWarnings(
   } else if (status.state === 'refused') {
     lines.push(`Updates have been rejected for ${duration}: they are spooled and will be sent later`)
   }
+  if (!status.asks && status.fingerprint !== undefined) lines.push(`Agent fingerprint: ${status.fingerprint}`)
   if (now - status.updated > MAX_STATUS_AGE_MS) {
     lines.push(`netq-agent last updated its status ${formatAge(now - status.updated)} ago and may be hung`)
   }

@@ -14,6 +14,7 @@ import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { captureCommand } from '../core/subcommand.ts'
 
 const MAX_LISTED_ALERTS = 8
+const MAX_LISTED_HOSTS = 8
 /** The notes of `netq config ts check` which mean that a channel gets no pages. */
 const NO_PAGING_CODES = ['channel-unreachable', 'channel-secret-lost']
 const EXIT_BY_LEVEL = {
@@ -33,6 +34,13 @@ const OPTIONAL_COVERAGE = [
 function listUnwatched(alerts: AlertsResponse | undefined): { subject: string; command: string }[] | null {
   if (!alerts) return null
   return OPTIONAL_COVERAGE.flatMap(({ key, ...gap }) => (alerts[key] === false ? gap : []))
+}
+
+function formatUnaccepted(hostnames: readonly string[]): string {
+  const more = hostnames.length > MAX_LISTED_HOSTS ? ` and ${hostnames.length - MAX_LISTED_HOSTS} more` : ''
+  const names = toPrintable(hostnames.slice(0, MAX_LISTED_HOSTS).join(', '))
+  const command = `netq accept agent ${hostnames.length === 1 ? names : '<hostname>'}`
+  return `Unaccepted: ${names}${more}. Such a host is watched, but can neither query nor probe. To accept it: ${command}\n`
 }
 
 /** @param key one that a valid response has */
@@ -73,9 +81,10 @@ export const printStatus: CommandHandler = async (args, context) => {
   )
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   const notWatched = listUnwatched(alerts.data)
+  const unaccepted = agents.data?.agents.flatMap((one) => (one.unaccepted ? one.hostname : [])) ?? null
   if (args.json) {
     await context.io.out(
-      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, notWatched, weakSettings, exit }, 4)}\n`,
+      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, notWatched, unaccepted, weakSettings, exit }, 4)}\n`,
     )
     return exit
   }
@@ -98,6 +107,7 @@ export const printStatus: CommandHandler = async (args, context) => {
     blocks.push(
       `Not watched: ${notWatched.map(({ subject, command }) => `${subject} (${command})`).join(', ')}\n`,
     )
+  if (unaccepted?.length) blocks.push(formatUnaccepted(unaccepted))
   if (weakSettings)
     blocks.push(
       `Security: ${pluralize(weakSettings, 'weak setting')}. For the fixes, run: netq config ts show security\n`,

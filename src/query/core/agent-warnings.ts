@@ -35,7 +35,7 @@ export function buildEnrollmentWarnings(
         hostname,
         seconds: (now - since) / 1000,
         ...(address === undefined ? {} : { address }),
-        ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
+        fingerprint: formatAgentFingerprint(digest),
       }),
     )
   if (conflicting.length > MAX_LISTED_HOSTS)
@@ -53,7 +53,7 @@ export function toPendingAgentJson({ since, asked, digest, address }: PendingAge
     since: since / 1000,
     lastAsked: asked / 1000,
     address: address ?? null,
-    fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
+    fingerprint: formatAgentFingerprint(digest),
   }
 }
 

@@ -11,7 +11,7 @@ export const PROBLEM_LEVELS = ['bad', 'warning', 'unknown', 'hint'] as const
 
 export const PROBLEM_CODES = [
   ...(['not-current', 'approval', 'limited', 'unreadable'] as const),
-  ...(['clock-skew', 'clock-unsynchronized', 'no-time-daemon'] as const),
+  ...(['clock-skew', 'clock-unsynchronized', 'no-time-daemon', 'unaccepted'] as const),
 ]
 
 /** A problem with a node's reporting. Faults of the network are alerts. */
@@ -40,7 +40,7 @@ export interface ApprovalRequest {
   readonly since: number
   readonly lastAsked: number
   readonly address: string | null
-  readonly fingerprint: string | null
+  readonly fingerprint: string
 }
 
 export interface PolledDevice {
@@ -65,6 +65,8 @@ export interface NodeRecord {
   readonly os: string | null
   readonly labels: Labels
   readonly asking: ApprovalRequest | null
+  /** Only for an unaccepted host. */
+  readonly unaccepted?: { readonly fingerprint: string | null }
   /** Only for a polled device. */
   readonly device?: PolledDevice
   /** Those of `show agents`. */

@@ -32,6 +32,7 @@ import { readHostsWithoutTimeDaemon, toAgentJson } from '../show/agents.ts'
 import { readMainAddresses } from './addresses.ts'
 import {
   describeRequest,
+  listAcceptanceProblems,
   listClockProblems,
   listCollectionProblems,
   listLivenessProblems,
@@ -152,6 +153,7 @@ async function readReporters(
         // These come from the last heartbeat.
         ...(liveness.status === 'Fresh' ? listCollectionProblems(agent) : []),
         ...(liveness.status === 'Fresh' ? listClockProblems(agent, withoutTimeDaemon.has(hostname)) : []),
+        ...listAcceptanceProblems(agent),
       ],
       role: labels.role ?? null,
       addresses: [...polledAt, ...own],
@@ -159,6 +161,7 @@ async function readReporters(
       os: joinText(system?.name, system?.version) ?? joinText(brief?.os),
       labels,
       asking: null,
+      ...(agent.unaccepted && { unaccepted: agent.unaccepted }),
       ...(device && { device }),
       version: device ? null : version || null,
       ...{ ntpSync, sysUptime, agentUptime, lastChanged },

@@ -62,12 +62,22 @@ export function describeRequest({ fingerprint }: ApprovalRequest, isKnown: boole
     code: 'approval',
     level: 'warning',
     title: 'Waits for approval',
-    reason: `${agent}, ${fingerprint === null ? 'without a fingerprint' : `with fingerprint ${fingerprint}`}.`,
-    advice:
-      fingerprint === null
-        ? 'Upgrade the agent, or approve it unverified: netq accept agent <hostname>'
-        : 'Before you approve it, compare that on the node: netq config show server',
+    reason: `${agent}, with fingerprint ${fingerprint}.`,
+    advice: 'Before you approve it, compare that on the node: netq config show server',
   }
+}
+
+export function listAcceptanceProblems({ unaccepted }: AgentRecord): NodeProblem[] {
+  if (!unaccepted) return []
+  return [
+    {
+      code: 'unaccepted',
+      level: 'hint',
+      title: 'Unaccepted agent',
+      reason: 'It joined without a token, so it can neither query nor probe.',
+      advice: 'To let it query and probe: netq accept agent <hostname>',
+    },
+  ]
 }
 
 export function listQuotaProblems(agent: AgentRecord, now: number): NodeProblem[] {

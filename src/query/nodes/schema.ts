@@ -10,7 +10,7 @@ import { defineColumns } from '../core/result-columns.ts'
 import { ADDRESS_USES, NODE_STATUSES, PROBLEM_CODES, PROBLEM_LEVELS } from '../definitions/nodes.ts'
 import { AGENTS_SCHEMA } from '../show/agents.ts'
 
-const { labels, device, ntpSync, sysUptime, agentUptime, lastChanged } = AGENTS_SCHEMA.fields
+const { labels, unaccepted, device, ntpSync, sysUptime, agentUptime, lastChanged } = AGENTS_SCHEMA.fields
 
 export const NODES_SCHEMA = {
   name: 'node-summary',
@@ -53,6 +53,7 @@ export const NODES_SCHEMA = {
     os: nullableStringSchema,
     labels,
     asking: pendingAgentJsonSchema,
+    unaccepted,
     device,
     version: nullableStringSchema,
     ntpSync,

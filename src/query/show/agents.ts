@@ -86,6 +86,11 @@ export const AGENTS_SCHEMA = {
     },
     unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
     asking: pendingAgentJsonSchema,
+    unaccepted: {
+      type: 'object',
+      description: 'Only with a host that joined without a token, until it is accepted',
+      properties: { fingerprint: nullableStringSchema },
+    },
     limit: quotaViolationJsonSchema,
     labels: labelsSchema,
     device: {
@@ -131,11 +136,16 @@ export const agentsHandler = defineQuery(
       health,
       at,
     )
+    const hasUnaccepted = agents.some(({ unaccepted }) => unaccepted)
     const resultTable = {
       name: 'agents',
       count: agents.length,
-      headers: toHeaders(COLUMNS),
-      cells: () => agents.map((agent) => formatAgentRow(agent, health, at)),
+      headers: [...toHeaders(COLUMNS), ...(hasUnaccepted ? ['Enrollment'] : [])],
+      cells: () =>
+        agents.map((agent) => [
+          ...formatAgentRow(agent, health, at),
+          ...(hasUnaccepted ? [agent.unaccepted ? 'unaccepted' : 'accepted'] : []),
+        ]),
       records: () =>
         agents.map((agent) => ({
           ...toAgentJson(agent, pendingByHost.get(agent.hostname), health, at),
@@ -193,6 +203,7 @@ export function toAgentJson(
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableTableJson) : null,
     // Another agent that claims this hostname. The claim expires after ten minutes without a retry.
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
+    ...(agent.unaccepted && { unaccepted: agent.unaccepted }),
     limit: toQuotaViolationJson(agent, now),
     labels: agent.labels ?? {},
     ...(deviceState && { device: { state: deviceState, ...toDeviceJson(agent) } }),

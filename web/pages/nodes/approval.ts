@@ -2,12 +2,18 @@ import type { AdminAction } from '../../../src/console/definitions/console-api.t
 import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
 
 /**
- * Returns the action that approves a node's request, if it has one with a fingerprint. The command names the
+ * Returns the action that approves a node's request, or else accepts an unaccepted node. The command names the
  * fingerprint that was shown, so that another agent cannot claim the hostname before the confirmation.
  */
-export function createApproveAction({ hostname, status, asking }: NodeRecord): AdminAction | undefined {
-  if (!asking?.fingerprint) return undefined
-  const { fingerprint, address } = asking
+export function createApproveAction({
+  hostname,
+  status,
+  asking,
+  unaccepted,
+}: NodeRecord): AdminAction | undefined {
+  const fingerprint = (asking ?? unaccepted)?.fingerprint
+  if (!fingerprint) return undefined
+  const address = asking?.address ?? null
   return {
     title: `Approve ${hostname}`,
     description:
@@ -16,6 +22,6 @@ export function createApproveAction({ hostname, status, asking }: NodeRecord): A
     toWords: () => ['accept', 'agent', hostname, 'fingerprint', fingerprint],
     hasPreview: true,
     // It locks out the agent that has the name now.
-    ...(status !== 'Pending' && { isDestructive: true }),
+    ...(asking && status !== 'Pending' && { isDestructive: true }),
   }
 }

@@ -49,20 +49,23 @@ export function searchRows(rows: readonly NodeRow[], find: string): readonly Nod
   if (text === '') return rows
   if (isLabelSelector(text)) return rows.filter(createNodeMatcher(text))
   const matchers = text.split(/\s+/).map(compileTextSearch)
-  return rows.filter(({ hostname, health, role, addresses, model, os, labels, version, device }) => {
-    const fields = [
-      hostname,
-      health.label,
-      role,
-      model,
-      os,
-      formatLabels(labels),
-      version,
-      device && 'polled',
-    ]
-    const searched = [...fields, ...addresses.map(({ address }) => address)].join(' ').toLowerCase()
-    return matchers.every((matches) => matches(searched))
-  })
+  return rows.filter(
+    ({ hostname, health, role, addresses, model, os, labels, version, device, unaccepted }) => {
+      const fields = [
+        hostname,
+        health.label,
+        role,
+        model,
+        os,
+        formatLabels(labels),
+        version,
+        device && 'polled',
+        unaccepted && 'unaccepted',
+      ]
+      const searched = [...fields, ...addresses.map(({ address }) => address)].join(' ').toLowerCase()
+      return matchers.every((matches) => matches(searched))
+    },
+  )
 }
 
 /** A request is first, because nothing else shows that it waits, and an outage can fill a page. */

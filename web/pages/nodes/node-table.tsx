@@ -107,11 +107,12 @@ export function NodeTable({ rows, hasAgentColumns, order, onSort, onApprove }: N
   )
 }
 
-function NodeName({ row: { hostname, status, device, labels } }: Pick<RowProps, 'row'>) {
+function NodeName({ row: { hostname, status, device, unaccepted, labels } }: Pick<RowProps, 'row'>) {
   return (
     <>
       <strong>{status === 'Pending' ? hostname : <HostLink name={hostname} />}</strong>
       {device && <span class="muted"> polled</span>}
+      {unaccepted && <span class="muted"> unaccepted</span>}
       <NodeLabels labels={Object.entries(labels).filter(([key]) => key !== 'role')} />
     </>
   )

@@ -28,6 +28,7 @@ export interface AgentsResponse extends NotedResponse {
     /** The last heartbeat, in epoch seconds. */
     readonly lastChanged: number | null
     readonly lacksTimeDaemon?: boolean
+    readonly unaccepted?: object
     readonly device?: { readonly state: DeviceState }
   }[]
 }
