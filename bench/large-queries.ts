@@ -4,9 +4,10 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
+import { admitLabReader, writeLabReaderIdentity } from '../lab/cluster/lab-reader.ts'
 import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
-import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
+import { deriveLabSecret } from '../lab/cluster/store-client.ts'
 import { until } from '../lab/util/until.ts'
 import { callDaemon } from '../src/base/http/client/rpc-client.ts'
 import { sendToUnixSocket } from '../src/base/http/client/unix-socket.ts'
@@ -92,9 +93,8 @@ export const largeQueries: Bench = {
         if (isSelected('scans')) await measureScans(run)
         if (isSelected('streams')) {
           // The node runs no agent.
-          const words = ['set', 'read-access', 'open']
-          const { status, err } = await runNetqInProcess(words, { NETQ_ROOT: server!.paths.root })
-          if (status !== 0) throw new Error(err)
+          await admitLabReader(server!)
+          writeLabReaderIdentity(node!.paths)
           await measureStreams(run, node!)
         }
         report.note(`peak RSS of netqd: ${formatPeakMemory(server!)}`)
@@ -261,7 +261,7 @@ class WriteProbe {
   }
 
   static async connect(redis: Redis, agentKey: string): Promise<WriteProbe> {
-    await redis.call('FCALL', 'netq_hello', 0, WRITER, 'aa', 'bb', Date.now())
+    await redis.call('FCALL', 'netq_hello', 0, WRITER, 'aa', 'bb', Date.now(), deriveLabSecret(WRITER))
     await redis.config('SET', 'slowlog-log-slower-than', '1000', 'slowlog-max-len', '100000')
     return new WriteProbe(redis, Number(await redis.hget(agentKey, 'mark')))
   }

@@ -43,6 +43,13 @@ export const probes: Bench = {
         for (const [i, own] of PEERS.entries()) await reportAddresses(cluster.addresses[0]!, `peer${i}`, own)
         await turnProbesOn(netq)
         await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
+          await until('all hosts are accepted', async () => {
+            await netq('accept', 'agent', '*', 'yes')
+            return (
+              (await netq('show', 'agents')).out.match(/ Fresh (?!.*unaccepted)/g)?.length ===
+              PEERS.length + 1
+            )
+          })
           const waitUntilOk = () => until('all pairs answer', async () => (await countPairs('ok')) === PAIRS)
           const setIgnored = (value: number) =>
             peer.script(`echo ${value} >/proc/sys/net/ipv4/icmp_echo_ignore_all`)

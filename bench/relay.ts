@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
+import { admitLabReader, writeLabReaderIdentity } from '../lab/cluster/lab-reader.ts'
 import { readMemory } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
 import { createChildProcessSupervisor } from '../src/base/platform/daemon/supervisor.ts'
@@ -16,7 +17,8 @@ export const relay: Bench = {
     '  relay [trials]        netqd on a node: memory, and `netq show agents` when it is idle and running',
   async run({ trials = 20 }, report) {
     await withFormedCluster(async (cluster) => {
-      await cluster.openReadAccess()
+      await admitLabReader(await cluster.master())
+      writeLabReaderIdentity(cluster.node)
       await expectSuccess(cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses))
       // As in the unit, there is no compile cache.
       const env = { ...process.env, NETQ_IDLE_SECONDS: '1', NODE_DISABLE_COMPILE_CACHE: '1' }

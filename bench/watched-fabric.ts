@@ -30,7 +30,13 @@ export class WatchedFabric {
     const prefix = `nq${process.pid}-${folder.slice(-3)}-`
     const { cluster, network } = createNamespacedCluster(prefix, folder, build?.program ?? PROGRAM)
     const checkout = build?.checkout ?? join(import.meta.dirname, '..')
-    const management = { network, servers: cluster.addresses, checkout, stats: true }
+    const management = {
+      network,
+      servers: cluster.addresses,
+      firstServer: cluster.servers[0]!,
+      checkout,
+      stats: true,
+    }
     const scenario = withoutKernelNexthops(evpn)
     this.folder = folder
     this.cluster = cluster

@@ -7,6 +7,7 @@ import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
 import { openAdminConnection } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
+import { admitLabReader } from '../cluster/lab-reader.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { dialLabServer } from '../cluster/store-client.ts'
 import { until } from '../util/until.ts'
@@ -59,8 +60,8 @@ export async function runAttack(
   attack: AttackName,
   target: { readonly from: string; readonly ms: number },
 ): Promise<AttackResult> {
-  // Refused queries cost the servers next to nothing, so this attack runs against open read access.
-  if (attack === 'askers') await cluster.openReadAccess()
+  // Refused queries cost the servers next to nothing, so this attack runs as an accepted node.
+  if (attack === 'askers') await admitLabReader(await cluster.master())
   return withLowMemory(cluster, attack, () => measureAttack(programs, cluster, history, attack, target))
 }
 

@@ -121,15 +121,6 @@ export class LabCluster {
     }
   }
 
-  /** Lets clients without an identity query port 9002, as on an upgraded cluster. */
-  async openReadAccess(name = this.servers[0]!.name): Promise<void> {
-    await until(`read access is open on ${name}`, async () => {
-      const { status, err } = await this.netq(name, 'set', 'read-access', 'open')
-      if (status !== 0) throw new Error(err)
-      return true
-    })
-  }
-
   /** Waits for a healthy master. One late peer report is enough to fail a single poll. */
   async master(): Promise<LabServer> {
     let master: LabServer | undefined

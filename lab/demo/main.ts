@@ -26,6 +26,7 @@ import { LabCluster } from '../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../cluster/form.ts'
 import { findPortsInUse } from '../cluster/preflight.ts'
 import type { LabServer } from '../cluster/server.ts'
+import { issueToken } from '../cluster/tokens.ts'
 import { FabricDemo } from '../fabric/demo.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { runCleanups } from '../util/cleanup.ts'
@@ -321,7 +322,10 @@ function formatFabricHints(commands: { on: string; fault: string }): string {
 function startHostAgent(cluster: LabCluster, progress: Progress, { hasStats = false } = {}): Promise<void> {
   return progress.step('an agent collects the state of this host', async () => {
     await cluster.nodeServices.start('netqd')
-    await expectSuccess(cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES))
+    const token = await issueToken(cluster.servers[0]!)
+    await expectSuccess(
+      cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES, 'token', token, 'yes'),
+    )
     if (hasStats) await expectSuccess(cluster.netq(undefined, 'config', 'add', 'stats'))
     await expectSuccess(cluster.netq(undefined, 'config', 'restart', 'agent'))
     await until('the agent is fresh', async () => {

@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
+import type { LabServer } from '../cluster/server.ts'
+import { issueToken } from '../cluster/tokens.ts'
 import type { ManagementNetwork } from '../fabric/network.ts'
 import { LabNode } from '../fabric/node.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
@@ -26,11 +28,11 @@ export const hidePrograms = (...paths: string[]) => paths.map((path) => `mount -
 /** The nodes of a design. One more node holds the unmanaged switches. */
 export class DesignNetwork {
   private readonly design: NetworkLayout
-  private readonly management: ManagementNetwork
+  private readonly management: Omit<ManagementNetwork, 'firstServer'>
   private readonly nodes: ReadonlyMap<string, LabNode>
   private readonly switches: LabNode
 
-  constructor(design: NetworkLayout, folder: string, management: ManagementNetwork) {
+  constructor(design: NetworkLayout, folder: string, management: Omit<ManagementNetwork, 'firstServer'>) {
     this.design = design
     this.management = management
     this.nodes = new Map(
@@ -59,7 +61,9 @@ export class DesignNetwork {
     await this.run(Object.fromEntries(nodes.map(([name, node], i) => [name, buildStartScript(node, i)])))
   }
 
-  async startAgents(): Promise<void> {
+  async startAgents(server: LabServer): Promise<void> {
+    const token = await issueToken(server)
+    for (const node of this.monitoredNodes) node.write('var/lib/netq/agent/token', `${token}\n`)
     const netq = join(this.management.checkout, 'bin/netq')
     await Promise.all(this.monitoredNodes.map((node) => node.script(`${netq} config start agent`)))
   }

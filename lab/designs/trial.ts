@@ -57,7 +57,7 @@ export class DesignTrial {
     this.management.create()
     await Promise.all([this.server.start(), this.network.create()])
     await this.waitForState(healthy)
-    await this.network.startAgents()
+    await this.network.startAgents(this.server)
     await this.server.waitForAgents(Object.keys(nodes).length)
     await this.expectHealthy(healthy)
     await this.server.waitForOutput(['learn', 'baseline'], 0)

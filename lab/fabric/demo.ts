@@ -44,6 +44,7 @@ export class FabricDemo {
       {
         network,
         servers: cluster.addresses,
+        firstServer: cluster.servers[0]!,
         checkout,
         stats: true,
       },

@@ -89,7 +89,9 @@ async function run(
   const progress = new Progress(process.stdout)
   const program = join(checkout, 'dist/netq.cjs')
   const { cluster, network } = createNamespacedCluster(`nq${process.pid}-`, folder, program)
-  const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
+  const management = bare
+    ? undefined
+    : { network, servers: cluster.addresses, firstServer: cluster.servers[0]!, checkout }
   const configured =
     impact || faults || outages || soak || alerts ? withoutKernelNexthops(scenario) : scenario
   const fabric = new FabricNetwork(configured, sizes, join(folder, 'nodes'), management)

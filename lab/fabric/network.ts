@@ -3,6 +3,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
+import type { LabServer } from '../cluster/server.ts'
+import { issueToken } from '../cluster/tokens.ts'
 import { sendTrapsTo } from '../snmp/link-traps.ts'
 import { prepareSnmpNode, START_SNMPD_SCRIPT } from '../snmp/snmp-node.ts'
 import { until } from '../util/until.ts'
@@ -24,6 +26,8 @@ export interface ManagementNetwork {
   readonly network: LabNetwork
   /** Addresses of the telemetry servers. */
   readonly servers: readonly string[]
+  /** It issues the agents' enrollment token. */
+  readonly firstServer: LabServer
   /** The directory that contains `bin/netq` and `dist`. */
   readonly checkout: string
   /** Enables interface statistics in the agents. */
@@ -185,6 +189,8 @@ export class FabricNetwork {
         ...buildTimeServerCommand(this.chrony, join(this.folder, 'time-server.pid')),
       ])
     }
+    const token = management && (await issueToken(management.firstServer))
+    if (token) for (const node of nodes) node.write('var/lib/netq/agent/token', `${token}\n`)
     await Promise.all(nodes.map((node) => node.script(START_SCRIPT)))
   }
 

@@ -27,6 +27,7 @@ export class MonitoredFabric {
     this.fabric = new FabricNetwork(scenario, sizes, join(this.folder, 'nodes'), {
       network: this.network,
       servers: [address],
+      firstServer: this.server,
       checkout,
       stats,
     })

@@ -192,6 +192,7 @@ async function main(words: readonly string[]): Promise<number> {
     {
       network,
       servers: cluster.addresses,
+      firstServer: cluster.servers[0]!,
       checkout: PACKAGE_ROOT,
     },
   )

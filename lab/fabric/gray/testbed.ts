@@ -66,6 +66,7 @@ export class GrayTestbed {
     this.fabric = new FabricNetwork(scenario, DEFAULT_SIZES, join(folder, 'nodes'), {
       network,
       servers,
+      firstServer: this.cluster.servers[0]!,
       checkout,
     })
     this.wire = new Wire(join(folder, 'wire'), options.hasOffloads)

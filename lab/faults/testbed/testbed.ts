@@ -5,6 +5,7 @@ import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
 import { openAdminConnection } from '../../cluster/admin-connection.ts'
 import type { LabCluster } from '../../cluster/cluster.ts'
+import { admitLabReader } from '../../cluster/lab-reader.ts'
 import {
   AGENTS_ADDRESS,
   createNamespacedCluster,
@@ -175,7 +176,7 @@ export class Testbed {
     await this.cluster.enableHa(this.members)
     await this.waitForConvergence(60_000)
     // The query flood is only a load if it is answered.
-    await this.cluster.openReadAccess()
+    await admitLabReader(await this.cluster.master())
     await this.pager?.start(this.cluster, this.network)
     // As on servers that have run for a while, the installation is on the disk.
     for (const disk of this.serverDisks.values()) disk.sync()

@@ -20,7 +20,7 @@ export class RealServer implements ScoredServer {
 
   async start(): Promise<void> {
     await this.server.start()
-    await this.network.nodes.startAgents()
+    await this.network.nodes.startAgents(this.server)
     await this.server.waitForAgents(this.network.facts.nodes.filter(({ hasAgent }) => hasAgent).length)
   }
 

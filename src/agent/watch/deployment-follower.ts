@@ -8,6 +8,8 @@ const ALL_NODES = '*'
 interface DeploymentFollowerDeps {
   readonly run: ServerCommandRunner
   readonly report: (line: string) => void
+  /** Deletes a node's identity. The server refuses a decommissioned one, and the node may return. */
+  readonly forgetAgent: (name: string) => void
 }
 
 type Deployment = Pick<LabInventory, 'containerIds' | 'members'>
@@ -78,7 +80,7 @@ export class DeploymentFollower {
   }
 
   private async removeFormerMembers(hosts: Set<string>, members: ReadonlySet<string>, now: number) {
-    const { run, report } = this.deps
+    const { run, report, forgetAgent } = this.deps
     for (const name of members) {
       hosts.add(name)
       this.leaving.delete(name)
@@ -96,6 +98,7 @@ export class DeploymentFollower {
       // The server removes only a host that has been silent for long enough.
       if (statuses.get(name) === 'Rotten') await run('decommission', name, 'yes')
       else if (statuses.has(name)) continue
+      forgetAgent(name)
       hosts.delete(name)
       this.leaving.delete(name)
       this.removedAt.set(name, now)

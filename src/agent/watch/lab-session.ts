@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { appendFileSync } from 'node:fs'
+import { appendFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { succeeds } from '../../base/attempt.ts'
@@ -32,6 +32,7 @@ import { LabWatcher } from './nodes/lab-watcher.ts'
 import { issueOneTimeLogin } from './server/one-time-login.ts'
 import { enterPrivateNetwork, type PrivateNetwork } from './server/private-network.ts'
 import {
+  createEnrollmentToken,
   createServerCommandRunner,
   listAgentStatuses,
   listCollectedHosts,
@@ -108,7 +109,8 @@ export class LabSession {
       listNodes: async () => (await this.scan()).nodes,
       server: LOOPBACK,
       port: REDIS_PORT,
-      directory: join(paths.root, 'agents'),
+      directory: this.agentsDirectory,
+      token: await createEnrollmentToken(this.run),
       bridgePid: network.hostThreadId,
       log,
     })
@@ -146,6 +148,10 @@ export class LabSession {
     this.failure.abort()
     const warning = (message: string) => this.options.print(`netq: ${message}\n`)
     return this.shutdownHooks.runAll({ ...this.log, warning }, STOP_TIMEOUT_MS)
+  }
+
+  private get agentsDirectory(): string {
+    return join(this.paths.root, 'agents')
   }
 
   private async listenForConsole(): Promise<number> {
@@ -234,7 +240,9 @@ export class LabSession {
       )
       for (const line of alerts.update(parseStoredAlerts(rows), Date.now())) report(line)
     })
-    const deployment = new DeploymentFollower({ run, report })
+    const forgetAgent = (name: string) =>
+      rmSync(join(this.agentsDirectory, name), { recursive: true, force: true })
+    const deployment = new DeploymentFollower({ run, report, forgetAgent })
     follow('deployment', this.scanned, () =>
       deployment.update(this.inventory!, watcher.hostnames, performance.now()),
     )

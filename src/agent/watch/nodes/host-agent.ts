@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { replaceFile } from '../../../base/platform/files.ts'
 import type { Logger, LogLevel } from '../../../base/platform/log.ts'
 import { resolvePaths } from '../../../base/platform/paths.ts'
 import { Agent } from '../../agent.ts'
@@ -20,6 +21,8 @@ export interface HostAgentOptions {
   readonly port: number
   /** Holds the spool and the identity of each agent. The caller removes it. */
   readonly directory: string
+  /** The enrollment token, without which the hosts are unaccepted. */
+  readonly token?: string
   readonly log: Logger
 }
 
@@ -30,14 +33,16 @@ export class HostAgent {
   private collector: TableCollector | undefined
   private cables: readonly Cable[] | undefined
 
-  constructor(host: LabHost, { server, port, directory, log: sharedLog }: HostAgentOptions) {
+  constructor(host: LabHost, { server, port, directory, token, log: sharedLog }: HostAgentOptions) {
     const { hostname, labels } = host
     const root = join(directory, hostname)
     const log = addPrefix(sharedLog, hostname)
-    mkdirSync(root, { recursive: true, mode: 0o700 })
+    const paths = resolvePaths(root)
+    mkdirSync(dirname(paths.agentToken), { recursive: true, mode: 0o700 })
+    if (token !== undefined) replaceFile(paths.agentToken, `${token}\n`)
     this.host = host
     this.agent = new Agent({
-      paths: resolvePaths(root),
+      paths,
       host: hostname,
       servers: [server],
       port,

@@ -20,6 +20,12 @@ export function createServerCommandRunner(root: string): ServerCommandRunner {
   }
 }
 
+/** Replaces the token of an earlier run, which a kept history has. */
+export async function createEnrollmentToken(run: ServerCommandRunner): Promise<string> {
+  await run('del', 'enrollment-token', 'lab').catch(() => {})
+  return (await run('add', 'enrollment-token', 'lab')).trim()
+}
+
 interface ShownAgent {
   readonly hostname: string
   readonly status: string

@@ -15,16 +15,21 @@ function followOnFakeServer() {
       agents: [...statuses].map(([hostname, status]) => ({ hostname, status })),
     })
   }
-  const follower = new DeploymentFollower({ run, report: () => {} })
+  const forgotten: string[] = []
+  const follower = new DeploymentFollower({
+    run,
+    report: () => {},
+    forgetAgent: (name) => forgotten.push(name),
+  })
   const update = async (seconds: number, containerIds: string[], members: string[] | undefined) => {
     await follower.update({ containerIds, members }, ['lan'], seconds * 1000)
     return commands.splice(0)
   }
-  return { statuses, alerts, update }
+  return { statuses, alerts, forgotten, update }
 }
 
 it('decommissions a silent node only once the lab no longer has it', async () => {
-  const { statuses, update } = followOnFakeServer()
+  const { statuses, forgotten, update } = followOnFakeServer()
   await update(0, ['a', 'b'], ['r1', 'r2'])
   expect(await update(30, ['a', 'b'], ['r1', 'r2'])).toEqual(['learn baseline'])
   statuses.set('r2', 'Rotten')
@@ -32,6 +37,7 @@ it('decommissions a silent node only once the lab no longer has it', async () =>
   expect(await update(202, ['a'], undefined)).toEqual([])
   expect(await update(204, ['a'], ['r1'])).toEqual(['decommission r2'])
   expect(await update(206, ['a'], ['r1'])).toEqual([])
+  expect(forgotten).toEqual(['r2'])
 })
 
 it('silences a redeployment until it has converged and its former nodes are gone', async () => {
