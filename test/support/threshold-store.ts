@@ -26,6 +26,7 @@ import {
   type SampleData,
 } from '../../src/stats/definitions/samples.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
+import { encryptEdit } from '../../src/store/secrets/edits.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
 import { AGENT_SECRET } from './acceptance.ts'
 import { encodeHeartbeat } from './heartbeat.ts'
@@ -57,7 +58,12 @@ export async function startThresholdStore() {
     local: { redis: async () => admin },
     peers: {
       writeSetting: (_ip: string, kind: 'named', edit: unknown) =>
-        applySettingEdit(admin, 1, kind, SETTING_WRITE_RPCS[kind].request.parse(edit)),
+        applySettingEdit(
+          admin,
+          1,
+          kind,
+          encryptEdit(secrets.secretsKey, kind, SETTING_WRITE_RPCS[kind].request.parse(edit)),
+        ),
     },
   } as unknown as SettingsDeps
   const sockets = [paths.ctsAdminSocket, paths.ctsAuthSocket, paths.netqdSocket]
@@ -86,7 +92,7 @@ export async function startThresholdStore() {
   return {
     paths,
     deps,
-    handle: { redis: admin, keys },
+    handle: { redis: admin, keys, readKey: () => secrets.secretsKey },
     /** The report of the other server. */
     master,
     async netq(line: string, confirm: CommandIo['confirm'] = async () => undefined) {

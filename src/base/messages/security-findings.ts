@@ -30,12 +30,12 @@ export const securityFindings = defineCatalog({
     (f) => `API tokens without an expiry: ${f.names.join(', ')}. A leaked token works until it is deleted.`,
   ),
   'backups-not-encrypted': fixedMessage(
-    'Backups are not encrypted. Any copy reveals the telemetry, the device configurations and the secrets of the notification channels.',
+    'Backups are not encrypted. Any copy reveals the telemetry and the device configurations.',
   ),
   'unencrypted-backups-remain': defineMessage(
     servers,
     (f) =>
-      `Unencrypted backups remain on ${f.servers.join(', ')}, with the secrets of the notification channels.`,
+      `Unencrypted backups remain on ${f.servers.join(', ')}, with the telemetry and the device configurations.`,
   ),
   'unencrypted-history-remains': defineMessage(
     servers,

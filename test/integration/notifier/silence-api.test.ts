@@ -202,7 +202,7 @@ test.each(['a*', 'a.b', 'a?b', '[!a]*', '[a-c]1', 'a[', '[!]', '[]a]1', '[^a]1',
 )
 
 test('a silence holds for the very next event, without a poll in between', async () => {
-  const cache = new SettingsCache()
+  const cache = new SettingsCache(() => 'unused')
   await cache.load(store, () => reader.agents())
   const fakeChannel = {
     send: async ({ length }: readonly unknown[]) => ({ accepted: length }),

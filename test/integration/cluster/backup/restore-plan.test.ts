@@ -225,7 +225,7 @@ describe('settings', () => {
 
   test('a choice that release 0.3.0 left unmarked is kept', async () => {
     await store.admin.hset(keys.cluster, 'probes', 'on', 'alert-severity', 'fixed', 'format', 1)
-    await migrateStore(store.admin, prefix)
+    await migrateStore(store.admin, prefix, store.secrets.secretsKey)
     expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'alert-severity']))
     await restore()
     expect(await store.admin.hmget(keys.cluster, 'probes', 'alert-severity')).toEqual(['on', 'fixed'])
@@ -340,7 +340,10 @@ describe('a drill', () => {
   })
 
   test('has no receivers, assigns no devices, and tells agents not to probe', async () => {
-    const settings = await new SettingsCache().load(await store.notifier(), async () => [])
+    const settings = await new SettingsCache(() => store.secrets.secretsKey).load(
+      await store.notifier(),
+      async () => [],
+    )
     expect(settings.integrations).toEqual([])
     await call('netq_assign_devices', 'sw-saved', '127.0.0.1')
     expect(await store.admin.exists(keys.assignments)).toBe(0)

@@ -303,7 +303,7 @@ describe('the migration from store format 1', () => {
     await admin.hset(keys.agent('leaf01'), 'id', known.id)
     await admin.hset(keys.agent('switch'), { id: secretless.id, mark: 7, seen: Date.now() })
     await admin.hset(keys.state('link', 'switch'), 'swp1', '1 1 {}')
-    await migrateStore(admin, secrets.prefix)
+    await migrateStore(admin, secrets.prefix, secrets.secretsKey)
   })
 
   test('closes read access, and reports the hosts that stay accepted', async () => {

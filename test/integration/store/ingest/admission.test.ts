@@ -361,7 +361,7 @@ describe('canonical hostnames', () => {
     await admin.sadd(keys.hosts, 'Leaf05')
     await admin.hset(keys.agent('Leaf05'), { id: 'aa', session: 'cc', mark: 7 })
     await admin.hset(keys.state('link', 'Leaf05'), 'swp1', '1 1 {}')
-    await migrateStore(admin, secrets.prefix)
+    await migrateStore(admin, secrets.prefix, secrets.secretsKey)
     expect(await push('Leaf05', 'cc', 7, 'swp9')).toBe('OK 8')
     expect(await admin.smembers(keys.hosts)).toEqual(['leaf05'])
     expect((await admin.hkeys(keys.state('link', 'leaf05'))).sort()).toEqual(['swp1', 'swp9'])

@@ -75,9 +75,9 @@ const before = () => ({ hashes: FORMAT_1, library: OLD_LIBRARY })
 const after = () => ({ hashes: FORMAT_2, library: buildLuaLibrary(prefix) })
 
 test('converts the keys together with the library, and only once', async () => {
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   expect(await dump()).toEqual(after())
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   expect(await dump()).toEqual(after())
 })
 
@@ -113,7 +113,7 @@ test('readers see the newest format before the migration too, and write nothing'
   }
   expect(await readAll()).toEqual(expected)
   expect(await dump()).toEqual(before())
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   expect(await readAll()).toEqual(expected)
 })
 
@@ -121,7 +121,7 @@ test('a reader that the migration overtakes still finds the setting', async () =
   const redis = await store.as({ username: READER_USER, password: store.secrets.reader })
   const hgetall = redis.hgetall.bind(redis)
   vi.spyOn(redis, 'hgetall').mockImplementation(async (key) => {
-    await migrateStore(store.admin, prefix)
+    await migrateStore(store.admin, prefix, store.secrets.secretsKey)
     return hgetall(key)
   })
   expect(await readBlueprint({ redis, keys: buildStoreKeys(prefix) })).toEqual(CABLES)
@@ -136,21 +136,21 @@ test('keeps what is written between its reads and its transaction', async () => 
     writer.disconnect()
     return config(...args)
   })
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   const snapshots = { ...FORMAT_2.snapshots, late: '{}' }
   expect((await dump()).hashes).toEqual({ ...FORMAT_2, snapshots })
 })
 
 test('works on a full store, and leaves its memory limit', async () => {
   await store.admin.config('SET', 'maxmemory', 1000)
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   expect(await dump()).toEqual(after())
   expect(await store.admin.config('GET', 'maxmemory')).toEqual(['maxmemory', '1000'])
 })
 
 test('changes nothing on a master that has lost its replicas', async () => {
   await store.admin.config('SET', 'min-replicas-to-write', 1)
-  await expect(migrateStore(store.admin, prefix)).rejects.toThrow()
+  await expect(migrateStore(store.admin, prefix, store.secrets.secretsKey)).rejects.toThrow()
   expect(await dump()).toEqual(before())
 })
 
@@ -159,7 +159,7 @@ test('a crash while it is written leaves either format whole', async () => {
   await store.admin.hset(`${prefix}c:limits`, FORMAT_1.limits)
   const path = join(store.paths.redisData, AOF_DIRECTORY, 'appendonly.aof.1.incr.aof')
   const start = statSync(path).size
-  await migrateStore(store.admin, prefix)
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   await store.end()
   const written = readFileSync(path)
   // Within the library, before some of the writes, before the last one, and within EXEC.
