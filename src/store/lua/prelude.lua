@@ -9,6 +9,8 @@
 -- Once logins are required it has none, and each agent's user has them for the keys of its own host. Neither
 -- can write CONTROL*, which is how register_for_servers tells them from a server.
 --
+-- The secrets within settings are encrypted (store/secrets/fields.ts). Equal secrets have equal text.
+--
 -- Functions take no KEYS (this is not a Redis Cluster). Times are in milliseconds, by the master's clock.
 
 --[[ The keys. A row without a key continues the one above. Keep each row on one line.
