@@ -37,6 +37,7 @@ import probes from '../lua/probes.lua'
 import rename from '../lua/rename.lua'
 import restore from '../lua/restore.lua'
 import restoreSettings from '../lua/restore-settings.lua'
+import revocation from '../lua/revocation.lua'
 import samples from '../lua/samples.lua'
 import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
@@ -54,7 +55,7 @@ const LUA_MODULES = [
   ...[toBlock(cluster), toBlock(migrateHostnames), toBlock(audit), deviceHolds],
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
+  ...[alerts, settings, devices, configuration, enrollment, loginRequests, revocation, probes, pollers].map(toBlock),
   ...[cableBalances, migrateAcceptance].map(toBlock),
 ]
 

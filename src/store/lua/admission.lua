@@ -150,7 +150,11 @@ end
 -- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
 local function check_ownership(host, identity, previous, owner, now)
   local has_name = is_owner(owner, identity.digest)
-  if owner == REVOKED_OWNER or identity.is_revoked and not (has_name and #owner < 40) then
+  local is_approved = has_name and #owner < 40
+  -- While any host may report, so may a decommissioned one that returns. It stays unaccepted.
+  local may_return = identity.is_revoked and read_enrollment_mode() == 'open'
+    and (not owner or call('HGET', UNACCEPTED, host))
+  if owner == REVOKED_OWNER or identity.is_revoked and not is_approved and not may_return then
     return 'access was revoked for ' .. host
   elseif has_name then
     return nil
@@ -186,7 +190,7 @@ local function admit(host, identity, is_unaccepted)
   else call('HDEL', UNACCEPTED, host) end
   if call('HGET', OWNERS, host) ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
   set_login(host, identity.verifiers and identity.digest .. ' ' .. identity.verifiers)
-  if identity.is_revoked then call('HDEL', REVOKED, host) end
+  if identity.is_revoked and not is_unaccepted then call('HDEL', REVOKED, host) end
   local entry = read_pending(host)
   if entry and entry.id == identity.id and entry.digest == identity.digest then remove_pending(host) end
 end

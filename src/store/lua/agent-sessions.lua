@@ -79,7 +79,8 @@ local function claim_host(host, identity, previous, former_names, cluster, now)
     and request_rename(host, identity, former_names, now) then
     return redis.error_reply('RENAMING the host is being renamed')
   end
-  local is_unaccepted = not (is_accepted(host, identity.digest) or is_valid_token(identity.token)
+  local is_unaccepted = not (is_accepted(host, identity.digest)
+    or not identity.is_revoked and is_valid_token(identity.token)
     or identity.wants_login and is_server_agent(identity.digest))
   local kind = is_unaccepted and 'unaccepted' or 'accepted'
   local error_reply = check_admission(host, identity, previous, now)
@@ -92,7 +93,7 @@ end
 
 -- Agents that can log in act on the code. One that is too old for that shows the text.
 local function no_login_error()
-  return redis.error_reply('NOLOGIN agents must log in to these servers, which needs netq @MIN_RELEASE@ and TLS')
+  return redis.error_reply('NOLOGIN the servers have not granted this agent a login yet')
 end
 
 -- Runs a hello. `wants_login`: cts-auth calls it for the agent (login-requests.lua).

@@ -4,10 +4,9 @@
 -- one, so a local is visible in all later files.
 --
 -- Every key starts with a secret prefix. Redis checks a function's commands against the *caller's* ACL
--- (measured on 7.0.15), so the network's `default` user needs HSET, XADD and so on. It has them for DATA*
--- only, and can neither list keys nor read this source, so it can use them only through these functions.
--- Once logins are required it has none, and each agent's user has them for the keys of its own host. Neither
--- can write CONTROL*, which is how register_for_servers tells them from a server.
+-- (measured on 7.0.15), so an agent's user needs HSET, XADD and so on. It has them for the keys of its own
+-- host and the shared streams, and can neither list keys nor read this source. The `default` user has none.
+-- Neither can write CONTROL*, which is how register_for_servers tells them from a server.
 --
 -- The secrets within settings are encrypted (store/secrets/fields.ts). Equal secrets have equal text.
 --

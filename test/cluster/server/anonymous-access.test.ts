@@ -38,8 +38,7 @@ const root = join(import.meta.dirname, '../../..')
 const REFUSALS = [401, 403, 404, 405]
 const PLAIN_PORTS = [HEALTH_PORT, CONSOLE_PLAIN_PORT, INFLUX_PROXY_PORT]
 const HTTP_PORTS = [...PLAIN_PORTS, PEER_PORT, QUERY_HTTPS_PORT, CONSOLE_PORT]
-/** The next port of each serves the same Redis or Sentinel, with the same users, over TLS. */
-const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, port + 1])
+const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT]
 
 let cluster: TestCluster
 let server: LabServer

@@ -11,6 +11,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession, LoginPendingError } from '../../../src/store/ingest/session.ts'
 import { writeLoginEdit } from '../../../src/store/settings/logins.ts'
 import { startStore } from '../../support/redis.ts'
+import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let admin: Redis
@@ -214,6 +215,26 @@ test('a restore keeps the current logins, and brings back neither a decommission
   expect(await askForLogin('log', 'a', toSecret('log'))).toEqual({
     refusal: expect.stringContaining('access was revoked'),
   })
+})
+
+test('under open enrollment, a decommissioned host that returns is watched, but no token accepts it', async () => {
+  await enroll('returning')
+  await admin.hset(keys.agent('returning'), 'seen', 1)
+  expect(await call('netq_decommission', 'returning')).toBe('OK')
+  await call('netq_enrollment', 'open')
+  onTestFinished(async () => void (await call('netq_enrollment', 'approve')))
+  await admin.hset(keys.control('enrollment-tokens'), hash('sha1', 'valid'), '{}')
+  const credentials = { secret: toSecret('returning'), token: 'valid' }
+  const connect = () =>
+    until('the host has a session', async () => {
+      await store.serveLogins()
+      return !!(await new IngestSession('', await store.anonymous(), 'returning', 'a').hello(Date.now(), credentials))
+    })
+  await connect()
+  expect(await admin.hexists(keys.unaccepted, 'returning')).toBe(1)
+  await call('netq_accept', 'returning', hash('sha1', credentials.secret).slice(0, 16))
+  await connect()
+  expect(await admin.hexists(keys.unaccepted, 'returning')).toBe(0)
 })
 
 test('a restore does not admit a revoked agent under the name that it had in the backup', async () => {

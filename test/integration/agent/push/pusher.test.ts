@@ -7,7 +7,7 @@ import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { batchLineEncoders, parseLogEntry, type RawStreamEntry } from '../../../../src/base/protocol/batch.ts'
 import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
-import { buildDefaultUserAcl } from '../../../../src/cluster/redis/acl.ts'
+import { DEFAULT_USER_ACL } from '../../../../src/cluster/redis/acl.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
@@ -114,7 +114,6 @@ test('replaces a rejected batch with a gap and continues with the next one', asy
 test.each([
   ['an ACL without FCALL', 'ACL SETUSER default -fcall', /NOPERM.*fcall/],
   ['an ACL without ROLE', 'ACL SETUSER default -role', /NOPERM.*role/],
-  ['an ACL that fails inside a function', 'ACL SETUSER default -smembers', /refuses.*(can't run|permission)/],
   ['a password', 'ACL SETUSER default >secret', /NOAUTH|rejected the credentials/],
   ['missing functions', 'FUNCTION FLUSH', /functions are not loaded/],
   ['full memory', 'CONFIG SET maxmemory 1', /memory is full/],
@@ -124,7 +123,7 @@ test.each([
   const [, maxMemory] = (await store.admin.config('GET', 'maxmemory')) as string[]
   const repair = async () => {
     await store.admin.config('SET', 'maxmemory', maxMemory!)
-    await store.admin.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(store.secrets))
+    await store.admin.call('ACL', 'SETUSER', 'default', ...DEFAULT_USER_ACL)
     await loadLuaLibrary(store.admin, store.secrets.prefix)
   }
   onTestFinished(repair)
@@ -137,6 +136,19 @@ test.each([
   await waitForState('connected')
   expect(await readLoggedPayloads(host)).toEqual([batchLineEncoders.put('port', 'a', '{"size":1}')])
   expect(log.lines.join('\n')).not.toMatch(/gap/)
+})
+
+test('reports an ACL that fails inside a function as a refusal, and delivers everything afterward', async () => {
+  const { pusher, change, waitForAcks, waitForState, expectRefusal } = createPusher('restricted')
+  pusher.start()
+  await waitForState('connected')
+  await store.admin.call('ACL', 'SETUSER', 'agent:restricted', '-hmget')
+  change('a')
+  await expectRefusal(/refuses.*(can't run|permission)/)
+  await store.admin.call('ACL', 'SETUSER', 'agent:restricted', '+hmget')
+  await waitForAcks()
+  await waitForState('connected')
+  expect(await readLoggedPayloads('restricted')).toEqual([batchLineEncoders.put('port', 'a', '{"size":1}')])
 })
 
 test('reports an invalid hostname as a refusal', async () => {

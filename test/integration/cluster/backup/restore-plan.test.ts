@@ -180,7 +180,7 @@ describe('settings', () => {
     expect(await listByAction('data', 'adopted')).toEqual(expect.arrayContaining(settings))
     expect(await listByAction('settings', 'never')).toEqual(
       expect.arrayContaining([
-        ...['api-token', 'backup-recipient', 'site', 'sso', 'clear-text', 'read-access', 'store-access'],
+        ...['api-token', 'backup-recipient', 'site', 'sso', 'read-access'],
         ...['enrollment', 'enrollment-token', 'audit-syslog'],
       ]),
     )

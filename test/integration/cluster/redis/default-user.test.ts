@@ -1,22 +1,17 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readDefaultUser } from '../../../../src/cluster/redis/default-user.ts'
+import { isDefaultUserDisabled } from '../../../../src/cluster/redis/default-user.ts'
 import { startStore } from '../../../support/redis.ts'
 
-test('an open default user is read again after a while, and always once logins are required', async () => {
+test('an enabled default user is read again after a while, and a disabled one each time', async () => {
   const store = await startStore()
   onTestFinished(() => store.stop())
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => void vi.useRealTimers())
-  const readAfter = async (rule: string, requiresLogins = false) => {
+  const readAfter = async (rule: string) => {
     await store.admin.call('ACL', 'SETUSER', 'default', rule)
-    return readDefaultUser(store.admin, requiresLogins)
+    return isDefaultUserDisabled(store.admin)
   }
-  const open = { isDisabled: false, isOpen: true }
-  expect([await readAfter('on'), await readAfter('off')]).toEqual([open, open])
+  expect([await readAfter('on'), await readAfter('off')]).toEqual([false, false])
   vi.advanceTimersByTime(2000)
-  expect(await readAfter('off')).toEqual({ isDisabled: true, isOpen: false })
-  expect(await readAfter('on')).toEqual(open)
-  expect(await readAfter('resetkeys', true)).toEqual({ isDisabled: false, isOpen: false })
-  expect(await readAfter('allkeys', true)).toEqual(open)
-  expect(await readAfter('resetkeys')).toEqual({ isDisabled: false, isOpen: false })
+  expect([await readAfter('off'), await readAfter('on')]).toEqual([true, false])
 })

@@ -151,7 +151,7 @@ test('a login waits for a replica, and the next master continues the count', asy
   const first = logIn(refuse)
   await expect.poll(() => link.calls).toBeGreaterThan(1)
   expect(sent).toBe(0)
-  await replica.admin.config('SET', 'tls-replication', 'no')
+  await replica.admin.config('SET', 'tls-ca-cert-file', store.paths.peerCaBundle)
   await replica.admin.replicaof(store.address, REDIS_PORT)
   expect([await first, await logIn(refuse), await logIn(refuse), await logIn(refuse)]).toEqual([
     ...['refused', 'refused', 'refused'],
@@ -175,7 +175,7 @@ test('a result that no replica has acknowledged is not taken for stored when it 
   const ledger = new StoredLoginLedger(() => ({ ip: '', redis, key: KEY }))
   const clear = () => ledger.update(CREDENTIAL, () => [])
   for (let i = 0; i < 2; i++) await expect(clear()).rejects.toThrow('no replica has acknowledged')
-  await replica.admin.config('SET', 'tls-replication', 'no')
+  await replica.admin.config('SET', 'tls-ca-cert-file', store.paths.peerCaBundle)
   await replica.admin.replicaof(store.address, REDIS_PORT)
   await expect.poll(() => store.admin.info('replication'), { timeout: 10_000 }).toContain('state=online')
   // WAIT on a new connection covers only what that connection has written.

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { dialLabServer } from '../../../../lab/cluster/store-client.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
+import { connect } from '../../../support/connection.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
 import { until } from '../../../support/until.ts'
@@ -68,7 +69,8 @@ test('reports a proxy on the Redis or Sentinel port as another program', async (
 test('names an unresponsive endpoint only once in the error', async () => {
   const [a] = freshAddresses()
   await startFakeRedis(a, REDIS_PORT, '')
-  const { tried } = await new MasterFinder([a], REDIS_PORT, dialLabServer).checkOtherServers('')
+  const dial = async (endpoint) => ({ redis: await connect({ ...endpoint, commandMs: 800 }) })
+  const { tried } = await new MasterFinder([a], REDIS_PORT, dial).checkOtherServers('')
   expect(tried[a]?.why).toBe(`${a}:${REDIS_PORT} did not respond within 0.8 s`)
 })
 
