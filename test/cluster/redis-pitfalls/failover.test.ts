@@ -1,10 +1,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createConnection } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { dirname } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
-import { connect } from '../../support/connection.ts'
 import { FailoverRig } from '../../support/failover-rig.ts'
 import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
@@ -33,10 +34,10 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
   })
   await rig.pause(b, 'redis')
   await rig.pause(c, 'redis')
-  const [writer, agent] = await Promise.all([1, 2].map(() => connect({ host: a, port: REDIS_PORT })))
-  await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1)
+  const [writer, agent] = await Promise.all([1, 2].map(() => openAdminConnection(rig.getServer(a))))
+  await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1, AGENT_SECRET)
   expect(await readFirstReply(a, 'WAIT 2 600')).toBe(':2')
-  await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
+  await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now(), { secret: AGENT_SECRET })).rejects.toThrow(
     `no replica of ${a} acknowledged the write within 3000 ms`,
   )
   for (const redis of [writer, agent]) redis!.disconnect()
@@ -46,7 +47,7 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
 /** Returns Redis's reply to the very first command on a connection. */
 function readFirstReply(host: string, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = createConnection({ host, port: REDIS_PORT }, () => socket.write(`${command}\r\n`))
+    const socket = connectTls({ host, port: REDIS_PORT, rejectUnauthorized: false }, () => socket.write(`${command}\r\n`))
     socket.once('error', reject)
     socket.once('data', (data) => {
       socket.destroy()
@@ -86,9 +87,9 @@ test('a returning old master accepts no writes, even from a client that connects
   const writer = (async () => {
     while (!over) {
       try {
-        const redis = await connect({ host: a, port: REDIS_PORT })
+        const redis = await openAdminConnection(rig.getServer(a))
         try {
-          await redis.call('FCALL', 'netq_hello', 0, 'direct', 'aa', 'bb', 1)
+          await redis.call('FCALL', 'netq_hello', 0, 'direct', 'aa', 'bb', 1, AGENT_SECRET)
           taken += 1
         } finally {
           redis.disconnect()

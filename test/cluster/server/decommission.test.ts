@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
-import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { connect } from '../../support/connection.ts'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -18,11 +18,11 @@ afterAll(() => cluster.end())
 /** Creates hosts with one row each. The first `silent` of them have been silent for two minutes. */
 async function hosts(names: readonly string[], silent: number): Promise<void> {
   const server = cluster.getServer('ts01')
-  const redis = await connect({ host: server.address, port: REDIS_PORT })
+  const redis = await openAdminConnection(server)
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   try {
     for (const [i, name] of names.entries()) {
-      await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
+      await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now(), AGENT_SECRET)
       const row = batchLineEncoders.put('link', 'swp1', '{"ifname":"swp1"}')
       await redis.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, Date.now(), '', row)
       if (i < silent)

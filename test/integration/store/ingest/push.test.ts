@@ -11,11 +11,9 @@ import {
   parseStoredRowText,
   splitPayloadLines,
 } from '../../../../src/base/protocol/batch.ts'
-import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
-import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
 import { countRuns } from '../../../support/thorough.ts'
 
@@ -247,7 +245,7 @@ describe('IngestSession', () => {
     (await readLog(store.admin, keys.log)).slice(-n).map(({ seq, text, resent }) => ({ seq, text, resent }))
 
   test('pushes several batches in one call', async () => {
-    const redis = await connect({ host: store.address, port: REDIS_PORT })
+    const redis = await store.as()
     const session = new IngestSession(store.address, redis, `leaf${++hosts}`, randomUUID())
     try {
       expect((await session.hello(Date.now(), { secret: AGENT_SECRET })).lastAppliedSeq).toBe(0)
