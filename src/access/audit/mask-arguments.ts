@@ -19,7 +19,8 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
 ])
 
 /** Secrets that were pasted in the wrong place: tokens, keys, HTTP URLs and any URL with credentials. */
-const SECRET_PATTERN = /(?:netq|enrol|join)_[\w-]{20}|AGE-SECRET-KEY-|-----BEGIN |https?:\/\/|:\/\/[^/]*@/i
+const SECRET_PATTERN =
+  /(?:netq|enrol|join)_[\w-]{20}|AGE-SECRET-KEY-|netq-secrets-key-|-----BEGIN |https?:\/\/|:\/\/[^/]*@/i
 
 /** An issuer decides who can log in, so its URL is recorded, unless it has credentials or a query. */
 const ISSUER_PATTERN = /^https?:\/\/[\w.:/[\]~-]+$/

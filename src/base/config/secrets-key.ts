@@ -57,7 +57,7 @@ export function writeSecretsKey(paths: InstallPaths, key: string): void {
   replaceFile(paths.secretsKey, `${HEADER}${formatSecretsKey(key)}\n`, FILE_MODE, account)
 }
 
-/** Writes the file unless it is in order. Other content is moved aside: it may be the only key of a backup. */
+/** Writes the file if needed. Other content is moved aside, because it may be the only key of a backup. */
 export function repairSecretsKey(paths: InstallPaths, key: string, warn: (message: string) => void): void {
   const path = paths.secretsKey
   const stats = lstatSync(path, { throwIfNoEntry: false })

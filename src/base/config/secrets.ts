@@ -25,7 +25,7 @@ export interface ClusterSecrets {
   /** The key with which the cluster was founded. The prefix derives from it, and so survives rotations. */
   readonly firstKey: string
   readonly prefix: string
-  /** Encrypts the secrets in the store. It derives from the first key too, so all members have it for good. */
+  /** Encrypts the secrets in the store. It derives from the first key too, so no rotation changes it. */
   readonly secretsKey: string
   readonly reader: string
   readonly notifier: string

@@ -1,4 +1,4 @@
-/** Where the stored settings have their secrets. Only those values are encrypted, so the rest needs no key. */
+/** Where the stored settings have their secrets. Only those are encrypted, so the rest needs no key. */
 
 import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
 import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'

@@ -74,8 +74,9 @@ it('no console command reads a file on the server', () => {
       .map(({ usage }) => usage),
   ).toEqual([
     'config ts restore <file> identity <identity-file> [yes] [json]',
-    'config ts restore <file> replace-settings [identity <identity-file>] [yes] [json]',
-    'config ts restore <file> drill [identity <identity-file>] [yes] [json]',
+    'config ts restore <file> secrets-key <key-file> [identity <identity-file>] [yes] [json]',
+    'config ts restore <file> replace-settings [secrets-key <key-file>] [identity <identity-file>] [yes] [json]',
+    'config ts restore <file> drill [secrets-key <key-file>] [identity <identity-file>] [yes] [json]',
     'apply <file> [dry-run] [prune] [json]',
     'add intent <file> [json]',
     expect.stringMatching(/^add channel slack .* \[ca <file>\] \[json\]$/),

@@ -17,4 +17,5 @@ export function isAgeRecipient(text: string): boolean {
 }
 
 /** Recognizes an age or PEM private key, which must not be repeated in a message or a log. */
-export const containsPrivateKey = (text: string): boolean => /AGE-SECRET-KEY-|PRIVATE KEY-----/i.test(text)
+export const containsPrivateKey = (text: string): boolean =>
+  /AGE-SECRET-KEY-|netq-secrets-key-[0-9a-f]{16}|PRIVATE KEY-----/i.test(text)

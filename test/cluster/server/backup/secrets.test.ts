@@ -68,6 +68,7 @@ test('a wrong key file changes nothing', async () => {
   for (const [path, problem] of [
     [pathsOf('ts02').secretsKey, 'belongs to another cluster than the backup'],
     [pathsOf('ts01').secrets, 'has no secrets key'],
+    [`netq-secrets-key-${requireSecretsKey(pathsOf('ts01'))}`, 'give the path of the key file, not the key'],
   ]) {
     const { status, out, err } = await cluster.netq(
       'ts02',

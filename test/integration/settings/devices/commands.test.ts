@@ -287,7 +287,7 @@ describe('the store', () => {
     await store.addAgent('leaf01')
     await restore()
     expect(await listDevices()).toEqual(['old1 a'])
-    expect(await readCredentials(store.handle)).toMatchObject([
+    expect((await readDevicesWithCredentials(store.handle)).credentials).toMatchObject([
       { login: { community: SECRET } },
       { name: 'old' },
     ])
