@@ -137,7 +137,7 @@ export class SourcePollState {
   }
 
   private findUnseen(result: SourceReadResult): SourceSubject | undefined {
-    if (this.source.kind !== 'exec') return undefined
+    if (this.source.kind !== 'exec' && this.source.kind !== 'tcx') return undefined
     if (result.kind === 'output') return this.source.findUnseen?.(result.text)
     if (result.kind === 'absent') return result.unseen
     // Any other source that fails makes its table unreadable.

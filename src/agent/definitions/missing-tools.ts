@@ -48,6 +48,7 @@ const REASON_BY_SUBJECT: Readonly<Record<DaemonSubject | ListingSubject, string>
   'vni-map': 'bridge vlan tunnelshow or bridge vni show failed',
   nexthop: 'ip nexthop show failed',
   'team-state': 'teamd does not answer teamdctl',
+  tcx: 'listing the tcx programs needs CAP_NET_ADMIN and the system call bpf',
 }
 
 export function describeUnseenSubject(subject: string): string {

@@ -90,7 +90,7 @@ export type ProgramSubject =
 export type DaemonSubject = 'bgp' | 'ospf' | 'vrrp' | 'host' | 'host-sockets'
 
 /** What an installed program failed to list, while the rest of its table is current. */
-export type ListingSubject = 'tc-filter' | 'vni-map' | 'nexthop' | 'team-state'
+export type ListingSubject = 'tc-filter' | 'vni-map' | 'nexthop' | 'team-state' | 'tcx'
 
 export type SourceSubject = ProgramSubject | DaemonSubject | ListingSubject
 
@@ -131,6 +131,7 @@ export interface SysctlSource extends PollSchedule {
 export interface TcxSource extends PollSchedule {
   readonly kind: 'tcx'
   readonly name: string
+  readonly findUnseen: (output: string) => SourceSubject | undefined
 }
 
 /**

@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process'
+import { release } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, it } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
+import { mayHaveTcx } from '../../../src/collect/linux/filter/unread-filters.ts'
 import { skip } from '../../setup/skip.ts'
 import { leafSpine, traceJson } from '../../unit/query/trace/helpers.ts'
 
@@ -52,6 +54,13 @@ it('reports what the kernel has and no program lists, and collects the rest', ()
     config: ['nftables', 'iptables-legacy', 'qdisc'],
   })
   expect(rows.config).toContainEqual(expect.objectContaining({ source: 'sysctl' }))
+})
+
+it('reports tcx programs as unseen only if it may not list them', () => {
+  if (!mayHaveTcx(release())) skip('needs Linux 6.6')
+  const keepOnly = (capabilities: string) => `setpriv --bounding-set=-all${capabilities} --inh-caps=-all`
+  expect(collect('', keepOnly(',+net_admin,+net_raw,+dac_override')).unseen).toEqual({})
+  expect(collect('', keepOnly(',+net_raw,+dac_override')).unseen.filter).toContain('tcx')
 })
 
 it('does not take a refused request for an empty kernel', () => {

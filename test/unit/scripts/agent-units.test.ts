@@ -45,6 +45,12 @@ const ACCEPTED: Readonly<Record<string, RegExp>> = Object.fromEntries(
 const IGNORED =
   'ProtectHostname RestrictSUIDSGID ProtectKernelLogs ProtectClock ProtectProc ProcSubset'.split(' ')
 
+it('the agent may list tcx programs', () => {
+  const unit = unitText(join(import.meta.dirname, '../../..'), 'netq-agent.service')
+  expect(unit).toMatch(/^SystemCallFilter=bpf$/m)
+  expect(unit).toMatch(/^CapabilityBoundingSet=.*CAP_NET_ADMIN/m)
+})
+
 it.each(agentUnits)('%s needs nothing newer than systemd 241', (unit) => {
   const settings = [...unitText(join(import.meta.dirname, '../../..'), unit).matchAll(/^(\w+)=(.*)$/gm)]
   expect(settings.length).toBeGreaterThan(20)

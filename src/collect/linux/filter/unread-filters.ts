@@ -1,12 +1,25 @@
 /** The rows of the `filter` table for what decides about packets in a way that netq cannot read. */
 
+import { release } from 'node:os'
 import { defineSysctlSource, type TcxSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { EBPF_DATA_PLANE_INTERFACES, EBPF_PROGRAM } from '../../../tables/l3/packet-filter.ts'
 import type { TcFilterList } from './traffic-control.ts'
 
+const DENIED_OUTPUT = 'denied\n'
+
+/** tcx came with Linux 6.6, and RHEL 9 has a backport. Older kernels may refuse bpf(2), and hide nothing. */
+export const mayHaveTcx = (kernel: string): boolean =>
+  kernel.localeCompare('6.6', 'en', { numeric: true }) >= 0 || kernel.includes('.el9')
+
 /** The kernel does not announce an attachment. */
-export const tcxSource: TcxSource = { kind: 'tcx', name: 'tcx programs', triggers: [], pollEvery: 2 }
+export const tcxSource: TcxSource = {
+  kind: 'tcx',
+  name: 'tcx programs',
+  triggers: [],
+  pollEvery: 2,
+  findUnseen: (output) => (output === DENIED_OUTPUT && mayHaveTcx(release()) ? 'tcx' : undefined),
+}
 
 export const sonicSource = {
   ...defineSysctlSource('SONiC', [], { pollEvery: 20 }),
@@ -24,7 +37,7 @@ const toProgramRow = (kind: string, name: string | null, hook: string): Row => (
 /** @param interfaces the node's names, which show what probably runs if the agent may not query tcx */
 export function listTcxPrograms(output: string | undefined, interfaces: readonly unknown[]): Row[] {
   // Both data planes prefer tcx.
-  if (output === 'denied\n')
+  if (output === DENIED_OUTPUT)
     return EBPF_DATA_PLANE_INTERFACES.some((name) => interfaces.includes(name))
       ? [toProgramRow('tcx', null, 'ingress')]
       : []

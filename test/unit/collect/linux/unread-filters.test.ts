@@ -5,6 +5,7 @@ import {
   listSonicAsics,
   listTcPrograms,
   listTcxPrograms,
+  mayHaveTcx,
 } from '../../../../src/collect/linux/filter/unread-filters.ts'
 
 const IPVS_HEAD = `# /proc/net/ip_vs
@@ -35,6 +36,12 @@ it('assumes tcx programs that it may not query only where Cilium or Calico uses 
   expect(listTcxPrograms('denied\n', ['eth0', 'cali12'])).toEqual([])
   expect(listTcxPrograms('denied\n', ['eth0', 'cilium_host'])).toMatchObject([{ interface: null }])
   expect(listTcxPrograms('', ['cilium_host'])).toEqual([])
+})
+
+it('knows which kernels have tcx', () => {
+  const withTcx = ['6.6.0', '6.12.9+bpo-amd64', '7.0.1', '5.14.0-503.el9_5.x86_64']
+  const without = ['4.19.0-cl-1-amd64', '5.10.0-cl-1-amd64', '6.1.0-28-amd64']
+  expect([...withTcx, ...without].filter(mayHaveTcx)).toEqual(withTcx)
 })
 
 it('does not take classic BPF for an eBPF program', () => {
