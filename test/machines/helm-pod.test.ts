@@ -45,6 +45,7 @@ async function startPod(fingerprint) {
     }
     const options = [
       ...[`--name=${name}`, '--network=host', `--detach=${containers.includes(container)}`],
+      `--user=${securityContext.runAsUser ?? 0}:${securityContext.runAsGroup ?? 0}`,
       `--read-only=${securityContext.readOnlyRootFilesystem === true}`,
       `--security-opt=no-new-privileges=${!securityContext.allowPrivilegeEscalation}`,
       ...securityContext.capabilities.drop.map((capability) => `--cap-drop=${capability}`),
@@ -153,6 +154,19 @@ function defineTests() {
     expect(await listSockets()).toEqual(
       ['bird/bird.ctl', 'calico/bird.ctl', 'frr/bgpd.vty', 'lldpd.socket'].map((path) => `/host/run/${path}`),
     )
+  })
+
+  it("gives a shell in the link container no access to the node's /run", async () => {
+    const exec = (...argv) => agent.engine.docker('exec', 'links', ...argv)
+    const run = '/var/lib/netq-links/run'
+    const socket = 'containerd/containerd.sock'
+    await expectSuccess(agent.engine.docker('exec', '--user=0', 'links', 'test', '-S', `${run}/${socket}`))
+    expect((await exec('grep', 'CapEff', '/proc/self/status')).out).toMatch(/\s0+$/m)
+    const { out, err } = await exec('sh', '-c', `ls -d ${run}/${socket} /proc/[0-9]*/cwd/${socket}`)
+    expect([out, err]).toEqual(['', expect.stringContaining(`${run}/${socket}': Permission denied`)])
+    expect((await exec('find', '/', '-xdev', '-type', 'f', '-perm', '/6000')).out).toBe('/usr/bin/sudo\n')
+    for (const command of [['true'], ['/usr/local/bin/netq-link-sockets', 'once', 'more']])
+      expect((await exec('sudo', '--non-interactive', ...command)).err).toContain('a password is required')
   })
 
   it('reads them again after they have restarted in new directories', async () => {

@@ -68,27 +68,47 @@ it('a real API server accepts the chart, its upgrade and its removal', { timeout
 
   expect(helm('show', 'chart', CHART)).toContain(`appVersion: ${VERSION}`)
   expect(() => helm('install', 'netq', CHART, '--set=image=a')).toThrow('one or three addresses')
-  const values = '--set=image=netq-agent:1,servers={10.0.0.5,10.0.0.6,10.0.0.7},tokenSecret=netq'
+  const withoutToken = '--set=image=netq-agent:1,servers={10.0.0.5,10.0.0.6,10.0.0.7}'
+  const unpinned = `${withoutToken},tokenSecret=netq`
+  expect(() => helm('install', 'netq', CHART, unpinned)).toThrow('tokenSecret requires fingerprints')
+  const fingerprints = Array(3).fill(FINGERPRINT)
+  const values = `${unpinned},fingerprints={${fingerprints}}`
   helm('lint', '--strict', CHART, values)
   helm('install', 'netq', CHART, values)
-  const env = [{ value: '10.0.0.5 10.0.0.6 10.0.0.7' }, { valueFrom: { secretKeyRef: { name: 'netq' } } }]
+  const env = [
+    { value: '10.0.0.5 10.0.0.6 10.0.0.7' },
+    { valueFrom: { secretKeyRef: { name: 'netq' } } },
+    { value: fingerprints.join(' ') },
+  ]
   const [pod] = listPods()
   const volumes = [{}, { name: 'host-run' }, { name: 'sockets' }]
   expect(pod).toMatchObject({ hostNetwork: true, containers: [{ env }, { name: 'links' }], volumes })
   expect(pod.containers[0].volumeMounts.map(({ name }) => name)).toEqual(['state', 'sockets'])
-  for (const { securityContext } of [...pod.initContainers, ...pod.containers])
-    expect(securityContext).toMatchObject({
-      allowPrivilegeEscalation: false,
-      capabilities: { drop: ['ALL'] },
+  const [agent, links] = pod.containers
+  expect(agent.securityContext).toMatchObject({
+    allowPrivilegeEscalation: false,
+    capabilities: { drop: ['ALL'] },
+  })
+  // helm-pod.test.ts shows that this user cannot reach this mount.
+  for (const linker of [...pod.initContainers, links])
+    expect(linker).toMatchObject({
+      securityContext: { runAsUser: 60903, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
+      volumeMounts: [{ name: 'host-run', mountPath: '/var/lib/netq-links/run' }],
     })
+  expect([pod.shareProcessNamespace, pod.hostPID]).toEqual([undefined, undefined])
   expect(createPod('baseline', pod).message).toContain('violates PodSecurity "baseline')
   expect(createPod('privileged', pod)).toMatchObject({ kind: 'Pod' })
 
   // As with --reuse-values from release 0.4.0, which has none of them.
-  helm('upgrade', 'netq', CHART, `${values},securityContext=null,podSecurityContext=null,fingerprints=null`)
+  helm('upgrade', 'netq', CHART, `${values},securityContext=null,podSecurityContext=null`)
   expect(listPods()).toEqual([pod])
+  expect(() => helm('upgrade', 'netq', CHART, `${unpinned},fingerprints=null`)).toThrow(
+    'requires fingerprints',
+  )
+  helm('upgrade', 'netq', CHART, `${withoutToken},fingerprints=null`)
+  expect(listPods()[0].containers[0].env).toMatchObject(env.slice(0, 1))
 
-  const pin = (...list) => helm('upgrade', 'netq', CHART, `${values},fingerprints={${list}}`)
+  const pin = (...list) => helm('upgrade', 'netq', CHART, `${unpinned},fingerprints={${list}}`)
   expect(() => pin(FINGERPRINT)).toThrow('one for each of the servers')
   expect(() => pin(FINGERPRINT, FINGERPRINT, 'AB:CD')).toThrow('AB:CD is not a SHA-256 fingerprint')
   pin(FINGERPRINT, FINGERPRINT, FINGERPRINT)

@@ -3,8 +3,8 @@ image: ""
 imagePullSecrets: []
 # The address of one telemetry server, or those of all three.
 servers: []
-# The `Fingerprint` of each server, in the same order, from `netq config ts show server <ip>`. Without them,
-# the agent gives its token to whoever first answers at a server's address.
+# The `Fingerprint` of each server, in the same order, from `netq config ts show server <ip>`. `tokenSecret`
+# requires them, so that no other machine gets the token.
 fingerprints: []
 # The name of a Secret whose key `token` has an enrollment token.
 tokenSecret: ""

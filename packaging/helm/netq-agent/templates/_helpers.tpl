@@ -1,13 +1,9 @@
 {{/*
 The default security contexts are here and not in values.yaml, which `helm upgrade --reuse-values` ignores.
 */}}
-{{- define "netq.securityContext" -}}
+{{- define "netq.agentSecurityContext" -}}
 allowPrivilegeEscalation: false
 seccompProfile: {type: RuntimeDefault}
-{{- end }}
-
-{{- define "netq.agentSecurityContext" -}}
-{{ include "netq.securityContext" . }}
 capabilities:
   drop: [ALL]
   add:
@@ -24,20 +20,35 @@ capabilities:
     - KILL
 {{- end }}
 
-{{/* Takes `root`, the container's `name`, and the `mode` of link-sockets.sh. */}}
+{{/*
+Takes `root`, the container's `name`, and the `mode` of netq-link-sockets.
+
+`kubectl exec` gets the container's user, netq-links, which has no capability and cannot enter the directory
+above the mount. The image's sudo rule makes only the script root.
+*/}}
 {{- define "netq.socketLinker" -}}
 name: {{ .name }}
 image: {{ quote .root.Values.image }}
-command: [sh, -c, {{ .root.Files.Get "link-sockets.sh" | toJson }}, link-sockets, /host/run, netq-sockets, {{ .mode }}]
+command: [sudo, --non-interactive, /usr/local/bin/netq-link-sockets, {{ .mode }}]
 securityContext:
-  {{- include "netq.securityContext" . | nindent 2 }}
+  runAsUser: 60903
+  runAsGroup: 65534
+  allowPrivilegeEscalation: true
+  seccompProfile: {type: RuntimeDefault}
   readOnlyRootFilesystem: true
-  # To enter the daemons' directories, and to link sockets of other users.
-  capabilities: {drop: [ALL], add: [DAC_OVERRIDE, FOWNER]}
+  capabilities:
+    drop: [ALL]
+    add:
+      # For sudo.
+      - SETUID
+      - SETGID
+      # To enter the daemons' directories, and to link sockets of other users.
+      - DAC_OVERRIDE
+      - FOWNER
 resources:
   requests: {cpu: 5m, memory: 8Mi}
   limits: {memory: 64Mi}
 volumeMounts:
   # Without propagation, the container would keep the mounts of deleted pods alive.
-  - {name: host-run, mountPath: /host/run, mountPropagation: HostToContainer}
+  - {name: host-run, mountPath: /var/lib/netq-links/run, mountPropagation: HostToContainer}
 {{- end }}

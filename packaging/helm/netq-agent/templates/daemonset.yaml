@@ -1,6 +1,9 @@
 {{- if not (and (kindIs "slice" .Values.servers) (has (len .Values.servers) (list 1 3))) }}
 {{- fail "set servers to a list of one or three addresses: --set 'servers={10.0.0.5}'" }}
 {{- end }}
+{{- if and .Values.tokenSecret (not .Values.fingerprints) }}
+{{- fail "tokenSecret requires fingerprints, so that only your servers get the token. Set it to the Fingerprint of each server, from `netq config ts show server <ip>`" }}
+{{- end }}
 {{- with .Values.fingerprints }}
 {{- if not (and (kindIs "slice" .) (eq (len .) (len $.Values.servers))) }}
 {{- fail "set fingerprints to a list with one for each of the servers, in their order" }}
