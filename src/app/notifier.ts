@@ -32,7 +32,6 @@ import {
 } from '../notifier/status-change-observer.ts'
 import type { NotifierStatus } from '../notifier/status-file.ts'
 import { MasterConnections } from '../notifier/store/master-connections.ts'
-import { type MemberDirectory, readMemberDirectory } from '../store/ingest/member-login.ts'
 import {
   NotifierRedisConnections,
   NotifierStore,
@@ -55,6 +54,7 @@ import { recordDeliveriesRoute } from '../query/definitions/relay-routes.ts'
 import type { AgentRecord, StoreHealth } from '../query/definitions/store-reader.ts'
 import { validationSetting } from '../settings/validations/schema.ts'
 import { StoreWatcher } from '../store/client/store-watcher.ts'
+import { type MemberDirectory, readMemberDirectory } from '../store/ingest/member-login.ts'
 import type { LocalStoreReader } from '../store/read/reader.ts'
 
 /**
@@ -311,8 +311,8 @@ export class Notifier {
     if (!store) return isResting
     const observed = await store.readObservations()
     const [current, asking, pollers] = await Promise.all([readAgents(), reader.asking(), store.readPollers()])
-    const serverHosts = await store.readServerHosts()
-    const snapshot = { agents: current, asking, pollers, serverHosts, health, view, now: Date.now() }
+    const [serverHosts, audit] = await Promise.all([store.readServerHosts(), store.readAuditState()])
+    const snapshot = { agents: current, asking, pollers, serverHosts, audit, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
     return isResting && !this.observer.expectsChange(snapshot, POLL_INTERVAL_MS.resting)
   }

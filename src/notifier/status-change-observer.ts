@@ -21,6 +21,7 @@ import type { AgentRecord, StoreHealth } from '../query/definitions/store-reader
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../settings/enrollment/schema.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'
+import { type AuditForwardingState, observeAuditForwarding } from './audit-observer.ts'
 import { observeDevice, PollerObserver } from './device-observer.ts'
 import { ServerChange } from './server-change.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
@@ -51,6 +52,7 @@ export interface ObservedClusterState {
   readonly pollers?: readonly PollerRecord[] | undefined
   /** The agents of the members, and of former ones. */
   readonly serverHosts?: readonly ServerHost[]
+  readonly audit?: AuditForwardingState
   readonly now: number
 }
 
@@ -134,6 +136,12 @@ export class StatusChangeObserver {
     }
     for (const { key, hosts } of groupPendingAgents(snapshot, change))
       put('cluster', CLUSTER_PSEUDO_HOST, key, toHostListRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
+    if (snapshot.audit) {
+      const rows = observeAuditForwarding(snapshot.audit, snapshot.now, (key) =>
+        known(CLUSTER_PSEUDO_HOST, key),
+      )
+      for (const [key, row] of Object.entries(rows)) put('cluster', CLUSTER_PSEUDO_HOST, key, row)
+    }
     const { lastChange } = snapshot.view
     // Do not rewrite a recorded master change: its write gap becomes inexact once the log is trimmed.
     if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {

@@ -50,13 +50,14 @@ export class AuditForwarder {
     )
     const saveState = (...fields: string[]) => store.redis.call('FCALL', 'netq_audit_state', 0, ...fields)
     if (problem === undefined) {
-      await saveState('problem', '', ...cursors)
+      await saveState('problem', '', 'failing-since', '', ...cursors)
       if (state.problem !== undefined) this.log.info('forwarding of the audit log has resumed')
       return 0
     }
-    if (problem !== state.problem) {
+    const failingSince = state.problem === undefined ? undefined : state.failingSince
+    if (problem !== state.problem || failingSince === undefined) {
       this.log.warning(`cannot forward the audit log to ${syslog.host}: ${problem}`)
-      await saveState('problem', problem)
+      await saveState('problem', problem, 'failing-since', String(failingSince ?? Date.now()))
     }
     return RETRY_INTERVAL_MS
   }

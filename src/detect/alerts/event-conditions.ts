@@ -11,6 +11,7 @@ import {
   diagnoseDeviceFailure,
   LOGIN_OBJECT,
 } from '../definitions/alerts/diagnosis.ts'
+import { AUDIT_SYSLOG_KEY } from '../definitions/events/audit-events.ts'
 import { LOGIN_KEY } from '../definitions/events/device-events.ts'
 import {
   changeToEvent,
@@ -48,12 +49,14 @@ const NETWORK_SERVICES: ReadonlySet<string> = new Set([
 export const isProblem = ({ severity, recovers }: EventWithoutId): boolean => severity !== 'INFO' && !recovers
 
 /**
- * A loss of batches, or a change of master or of the spanning tree's root, is an event without a recovery.
+ * A loss of batches, or a change of the master, the audit log's syslog server or the spanning tree's root, is
+ * an event without a recovery.
  * A lost IS-IS adjacency is left to its check, which knows when it was accepted or the peer decommissioned.
  */
 export function isLasting({ type }: EventWithoutId, { key }: LoggedChange): boolean {
   if (type === 'Agent' && key === LOST_CHANGES_KEY) return false
-  return type !== 'STP' && type !== 'ISIS' && type !== 'Alert' && !(type === 'Cluster' && key === 'master')
+  if (type === 'Cluster') return key !== 'master' && key !== AUDIT_SYSLOG_KEY
+  return type !== 'STP' && type !== 'ISIS' && type !== 'Alert'
 }
 
 /** Builds the condition that a problem event begins. Its peer is the name that the row gives, if any. */

@@ -1,6 +1,7 @@
 import { isRecent } from '../../base/protocol/recency.ts'
 import type { Recurrence } from '../../detect/definitions/alerts/alert.ts'
 import { getResolveWaitMs } from '../../detect/definitions/alerts/resolution-wait.ts'
+import { AUDIT_FAILURE_KEY } from '../../detect/definitions/events/audit-events.ts'
 import type { Event } from '../channels/types.ts'
 import { getSeverityRank } from '../definitions/notifications.ts'
 import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
@@ -17,7 +18,9 @@ const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|hel
 const isUndampedState = ({ type, subject }: Event) =>
   type === 'Validation' ||
   (type === 'Cluster' &&
-    ['disk', 'memory', 'names', 'enrolment', 'pollers', 'poller'].includes(subject.split(' ')[2] ?? ''))
+    ['disk', 'memory', 'names', 'enrolment', 'pollers', 'poller', AUDIT_FAILURE_KEY].includes(
+      subject.split(' ')[2] ?? '',
+    ))
 
 export const isTrackedByDamper = (event: Event): boolean =>
   getIncidentName(event) !== undefined || isUndampedState(event)

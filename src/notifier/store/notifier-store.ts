@@ -12,6 +12,7 @@ import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { readOldFormat } from '../../store/migrations/read.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
+import { type AuditState, readAuditState } from '../../store/read/audit-log.ts'
 import { readDuties } from '../../store/read/duties.ts'
 import { ChangeLog } from '../../store/read/log-reader.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
@@ -176,6 +177,10 @@ export class NotifierStore {
 
   async readServerHosts(): Promise<ServerHost[]> {
     return parseServerHosts(await this.redis.hgetall(this.keys.serverHosts))
+  }
+
+  readAuditState(): Promise<AuditState> {
+    return readAuditState({ redis: this.redis, keys: this.keys })
   }
 
   /** Returns undefined if there are no devices. */

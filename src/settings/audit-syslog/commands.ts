@@ -8,18 +8,17 @@ const SYSLOG_PORTS = { udp: 514, tcp: 514, tls: 6514 }
 /** The commands that forward the audit log. `show audit` is a query. */
 export const auditSyslogCommands: AdminCommandSpecs = {
   'set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>]': {
-    summary:
-      'Forward the audit log to a syslog server (default: TCP, or TLS with a CA; port 514, or 6514 for TLS)',
+    summary: 'Forward the audit log to a syslog server (default: TLS on port 6514; port 514 for TCP and UDP)',
     values: {
       file: "PEM file with the CA certificates that verify the syslog server's certificate",
       name: "DNS name in the syslog server's certificate (default: its IP address)",
     },
-    examples: ['netq set audit-syslog 10.0.0.9 protocol tls ca ca.pem server-name logs.example.net'],
+    examples: ['netq set audit-syslog 10.0.0.9 ca ca.pem server-name logs.example.net'],
     readsFile: true,
     route: setAuditSyslogRoute,
     body(args) {
       const { ip, file, name } = args
-      const protocol = SYSLOG_PROTOCOLS.find((word) => args[word] === true) ?? (file ? 'tls' : 'tcp')
+      const protocol = SYSLOG_PROTOCOLS.find((word) => args[word] === true) ?? 'tls'
       const port = Number(args['1-65535'] ?? SYSLOG_PORTS[protocol])
       return { host: ip, port, protocol, file, ca: file && readCaFile(String(file)), serverName: name }
     },

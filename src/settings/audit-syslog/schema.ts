@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { ipSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
+import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 
 const MAX_AUDIT_CA_CHARS = 32_000
 
@@ -14,3 +15,6 @@ export const auditSyslogSchema = z.object({
   serverName: z.exactOptional(z.hostname()),
 })
 export type AuditSyslog = SchemaOutput<typeof auditSyslogSchema>
+
+export const formatSyslogUrl = ({ protocol, host, port }: AuditSyslog): string =>
+  `${protocol}://${formatEndpoint(host, port)}`

@@ -29,7 +29,9 @@ function parseAuditSyslog(body: unknown): AuditSyslog {
     throw reject('ca and server-name require protocol tls')
   }
   if (data.ca === undefined)
-    throw reject("protocol tls requires ca <file>, with the certificate of the server's CA")
+    throw reject(
+      "protocol tls requires ca <file>, with the certificate of the server's CA. To send the log unencrypted, give protocol tcp",
+    )
   const certificates = parseCertificates(data.ca)
   if (!certificates) throw reject('the CA file must contain valid certificates in PEM format')
   // Only the certificates are stored, even if the file also has a private key.

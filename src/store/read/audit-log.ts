@@ -17,6 +17,8 @@ export interface AuditState {
   readonly syslog: AuditSyslog | undefined
   /** The reason why forwarding fails, if it does. */
   readonly problem: string | undefined
+  /** The first failed attempt since the last delivery or change of `syslog`. Only a delivery clears it. */
+  readonly failingSince: number | undefined
   /** The stream ID of the last entry that was forwarded. */
   readonly cursors: Readonly<Record<AuditCategory, string>>
   /** Entries from before this time were deleted because of their age. 0 if none were. */
@@ -32,6 +34,7 @@ export async function readAuditState({ redis, keys }: StoreHandle): Promise<Audi
   return {
     syslog: fields.syslog === undefined ? undefined : (JSON.parse(fields.syslog) as AuditSyslog),
     problem: fields.problem,
+    failingSince: fields['failing-since'] === undefined ? undefined : Number(fields['failing-since']),
     cursors: byCategory((category) => fields[`cursor:${category}`] ?? '0-0'),
     expiredUntil: Number(fields.expired ?? 0),
     displacedUntil: byCategory((category) => Number(fields[`full:${category}`] ?? 0)),

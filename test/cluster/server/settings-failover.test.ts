@@ -57,7 +57,7 @@ const CASES: Case[] = [
   ['thresholds', 'add tca event_id TCA_SENSOR_STATE tca_name psu', 'show tca', /^psu /m],
   ['blueprint', 'add blueprint <folder>/plan.dot', 'show blueprint', /^leaf01 +swp51 +spine01 +swp1$/m],
   ['custom-checks', undefined, 'show checks', /^uplinks +link /m],
-  ['audit-syslog', 'set audit-syslog 127.0.0.1 port 9', 'show audit-syslog', /127\.0\.0\.1/],
+  ['audit-syslog', 'set audit-syslog 127.0.0.1 port 9 protocol tcp', 'show audit-syslog', /127\.0\.0\.1/],
   ['sso', 'set sso <issuer> client-id netq readers staff auth none', 'show sso', /^Client ID: netq$/m],
 ]
 

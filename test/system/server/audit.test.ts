@@ -1,5 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { fetchRest } from '../../support/rest.ts'
 import { RSYSLOG_NAME, RSYSLOG_PORTS, TestRsyslog } from '../../support/rsyslog.ts'
@@ -141,7 +144,9 @@ it('forwards the audit log to rsyslog over UDP, TCP and TLS, and verifies the ce
   // The previous server learns that it was replaced.
   await waitForMessage('udp', 'protocol=tcp: started')
 
-  expect((await forward('tls')).err).toContain('protocol tls requires ca <file>')
+  const { err } = await cluster.netq('ts02', 'set', 'audit-syslog', rsyslog.address)
+  expect(err).toContain('protocol tls requires ca <file>')
+  expect((await forward('tls')).err).toBe(err)
   await forward('tls', 'ca', rsyslog.otherCaFile, 'server-name', RSYSLOG_NAME)
   await waitForStatus(/Status: failing \(.*certificate/)
   await forward('tls', 'ca', rsyslog.caFile, 'server-name', 'other.example.net')
@@ -150,6 +155,24 @@ it('forwards the audit log to rsyslog over UDP, TCP and TLS, and verifies the ce
   await forward('tls', 'ca', rsyslog.caFile, 'server-name', RSYSLOG_NAME)
   await waitForMessage('tls', 'serverName=other.example.net: succeeded')
   await waitForStatus(/Status: up to date/)
+})
+
+it('alerts while forwarding has failed for 5 minutes, and notifies when it is turned off', async () => {
+  const waitForOutput = (what: string, pattern: RegExp) =>
+    until(`show ${what} matches ${pattern}`, async () => {
+      expect((await cluster.netq('ts03', 'show', what, 'json')).out).toMatch(pattern)
+      return true
+    })
+  await forward('tls', 'ca', rsyslog.otherCaFile, 'server-name', RSYSLOG_NAME)
+  await waitForStatus(/Status: failing/)
+  const master = await cluster.master()
+  const { auditState } = buildStoreKeys(readSecrets(master.paths)!.prefix)
+  await callAsAdmin(master, 'redis', 'HINCRBY', auditState, 'failing-since', String(-5 * 60_000))
+  await waitForOutput('alerts', /the audit log cannot be forwarded to tls:/)
+  expect(await cluster.netq('ts02', 'del', 'audit-syslog')).toMatchObject({ status: 0 })
+  await waitForOutput('events', /the audit log is no longer forwarded to tls:/)
+  await waitForOutput('events', /forwarding of the audit log no longer fails/)
+  await forward('tls', 'ca', rsyslog.caFile, 'server-name', RSYSLOG_NAME)
 })
 
 it('keeps the audit log through a restore, and records the restore', async () => {

@@ -328,28 +328,63 @@ describe('write outage alarm', () => {
   })
 })
 
-describe('polled devices', () => {
-  /** Returns a function that polls every 2 s for some time, and lists the events. */
-  function createWatcher() {
-    const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
-    const observed: Record<string, string> = {}
-    let now = NOW
-    return (seconds: number, changed: Partial<ObservedClusterState>) => {
-      const events: string[] = []
-      for (const end = now + seconds * SECOND; now < end; now += 2 * SECOND) {
-        const state = snapshot({ now, health: { ...healthy, markerTime: now }, ...changed })
-        for (const { table, host, key, row } of observer.findChanges(state, observed)) {
-          const field = `${table}\t${host}\t${key}`
-          const after = row && JSON.stringify(row)
-          const event = changeToEvent({ hostname: host, table, key, before: observed[field], after }, now)
-          if (event) events.push(`${event.recovers ? 'RECOVERY' : event.severity} ${event.message}`)
-          if (after) observed[field] = after
-          else delete observed[field]
-        }
+/** Returns a function that polls every 2 s for some time, and lists the events. */
+function createWatcher() {
+  const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
+  const observed: Record<string, string> = {}
+  let now = NOW
+  return (seconds: number, changed: Partial<ObservedClusterState>) => {
+    const events: string[] = []
+    for (const end = now + seconds * SECOND; now < end; now += 2 * SECOND) {
+      const state = snapshot({ now, health: { ...healthy, markerTime: now }, ...changed })
+      for (const { table, host, key, row } of observer.findChanges(state, observed)) {
+        const field = `${table}\t${host}\t${key}`
+        const after = row && JSON.stringify(row)
+        const event = changeToEvent({ hostname: host, table, key, before: observed[field], after }, now)
+        if (event) events.push(`${event.recovers ? 'RECOVERY' : event.severity} ${event.message}`)
+        if (after) observed[field] = after
+        else delete observed[field]
       }
-      return events
     }
+    return events
   }
+}
+
+describe('audit forwarding', () => {
+  const syslog = { protocol: 'tls', host: '10.0.0.9', port: 6514 } as const
+  const working = { syslog, problem: undefined, failingSince: undefined }
+  const failing = { syslog, problem: 'timed out', failingSince: NOW }
+  const off = { ...working, syslog: undefined }
+  const recovery = 'RECOVERY CLUSTER: forwarding of the audit log no longer fails'
+
+  test('a failure is reported once after 5 minutes, and lasts until a delivery', () => {
+    const watch = createWatcher()
+    expect(watch(300, { audit: failing })).toEqual([])
+    expect(watch(10, { audit: failing })).toEqual([
+      'ERROR CLUSTER: the audit log cannot be forwarded to tls://10.0.0.9:6514: timed out; for details: netq show audit-syslog',
+    ])
+    expect(watch(10, { audit: { ...failing, problem: undefined } })).toEqual([])
+    expect(
+      watch(10, { audit: { ...failing, problem: 'refused', failingSince: NOW + 320 * SECOND } }),
+    ).toEqual([])
+    expect(watch(10, { audit: working })).toEqual([recovery])
+  })
+
+  test('turning it off or redirecting it is reported, and turning it on is not', () => {
+    const watch = createWatcher()
+    expect([...watch(2, { audit: off }), ...watch(2, { audit: working })]).toEqual([])
+    expect(watch(4, { audit: { ...working, syslog: { ...syslog, protocol: 'udp' } } })).toEqual([
+      'WARNING CLUSTER: the audit log is now forwarded to udp://10.0.0.9:6514 instead of tls://10.0.0.9:6514; to see who changed that: netq show audit',
+    ])
+    watch(300, { audit: failing })
+    expect(watch(4, { audit: { ...failing, syslog: undefined } })).toEqual([
+      'WARNING CLUSTER: the audit log is no longer forwarded to tls://10.0.0.9:6514; to see who changed that: netq show audit',
+      recovery,
+    ])
+  })
+})
+
+describe('polled devices', () => {
   const pollers = (...alive: string[]) =>
     good.servers.map(({ server }) => ({ server, silentMs: 0, isAlive: alive.includes(server.slice(-1)) }))
 

@@ -20,6 +20,12 @@ import {
 import type { EventDraft, Row, TableChange } from '../../../tables/core/table.ts'
 import { cableBalanceTable } from '../../../tables/link/cable-balance.ts'
 import { BASELINE_SERIES } from '../baseline.ts'
+import {
+  AUDIT_FAILURE_KEY,
+  AUDIT_SYSLOG_KEY,
+  toAuditFailureEvent,
+  toAuditSyslogEvent,
+} from './audit-events.ts'
 import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
 import { SERVER_LIST_KEY, toServerListEvent } from './server-list-events.ts'
 
@@ -196,6 +202,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
+ * | `audit-syslog`, `audit-failure` | See audit-events.ts |
  * | `validation <name>` | ValidationResult (settings/validations/schema.ts) |
  */
 export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undefined {
@@ -209,6 +216,8 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   if (kind === 'writes') return toWritesEvent(buildEvent, change)
   if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildEvent, kind, ip, change)
   if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildEvent, ip || undefined, change)
+  if (kind === AUDIT_SYSLOG_KEY) return toAuditSyslogEvent(buildEvent, change)
+  if (kind === AUDIT_FAILURE_KEY) return toAuditFailureEvent(buildEvent, change)
   if (kind === 'held') return toThrottlingEvent(buildEvent, ip, change)
   if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildEvent, kind, change)
   return undefined

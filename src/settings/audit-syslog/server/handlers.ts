@@ -3,7 +3,6 @@ import { readUnforwarded } from '../../../access/audit/syslog-forwarder.ts'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { formatAge } from '../../../base/text/format/duration.ts'
-import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
 import {
   type LocalStoreDeps,
   type MasterForwardDeps,
@@ -14,14 +13,14 @@ import {
 import { readAuditState } from '../../../store/read/audit-log.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { deleteAuditSyslogRoute, setAuditSyslogRoute, showAuditSyslogRoute } from '../routes.ts'
-import type { AuditSyslog } from '../schema.ts'
+import { type AuditSyslog, formatSyslogUrl } from '../schema.ts'
 import { deleteAuditSyslog, setAuditSyslog } from '../section.ts'
 
 /** Registers the routes of `netq set|del|show audit-syslog`. */
 export function registerAuditSyslogRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   serveRoute(server, setAuditSyslogRoute, async ({ body }, reply) => {
     const syslog = await editSection(deps, (context) => setAuditSyslog(context, body))
-    const result = commandResults.create('audit-syslog-set', { server: formatUrl(syslog) })
+    const result = commandResults.create('audit-syslog-set', { server: formatSyslogUrl(syslog) })
     return replyWithCommandResults(reply, body, result)
   })
   serveRoute(server, deleteAuditSyslogRoute, async ({ body }, reply) => {
@@ -58,7 +57,7 @@ export async function readAuditForwarding(deps: LocalStoreDeps): Promise<AuditFo
   if (!syslog) return undefined
   const [oldest] = (await readUnforwarded(store, state, 1)).entries
   return {
-    server: formatUrl(syslog),
+    server: formatSyslogUrl(syslog),
     protocol: syslog.protocol,
     serverName: syslog.protocol === 'tls' ? (syslog.serverName ?? syslog.host) : null,
     behindSeconds: oldest ? Math.max(0, Date.now() - oldest.time) / 1000 : null,
@@ -67,7 +66,8 @@ export async function readAuditForwarding(deps: LocalStoreDeps): Promise<AuditFo
 }
 
 function formatForwarding(forwarding: AuditForwarding | undefined): string {
-  if (!forwarding) return 'The audit log is not forwarded. To forward it: netq set audit-syslog <ip>\n'
+  if (!forwarding)
+    return 'The audit log is not forwarded. To forward it: netq set audit-syslog <ip> ca <file>\n'
   const { server, protocol, serverName, behindSeconds, problem } = forwarding
   const sent = protocol === 'udp' ? 'all entries were sent; UDP does not confirm receipt' : 'up to date'
   const progress =
@@ -78,5 +78,3 @@ function formatForwarding(forwarding: AuditForwarding | undefined): string {
     `Status: ${problem === null ? '' : `failing (${problem}); `}${progress}\n`,
   ].join('')
 }
-
-const formatUrl = ({ protocol, host, port }: AuditSyslog) => `${protocol}://${formatEndpoint(host, port)}`
