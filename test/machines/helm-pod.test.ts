@@ -130,7 +130,7 @@ function defineTests() {
 
   it('does not report to a server with another fingerprint', async () => {
     await startPod(Array(32).fill('AB').join(':'))
-    await agent.waitForOutput('cat /var/log/netq-agent.log', /certificate mismatch/, REPORT_TIMEOUT_MS)
+    await agent.waitForOutput('netq config show server', /certificate mismatch/, REPORT_TIMEOUT_MS)
     expect((await lab.hosts[0].tryRun('netq show agents')).out).not.toContain('Fresh')
     await deletePod()
   }, 300_000)
