@@ -123,8 +123,9 @@ export async function restoreBackup(
   if (exitStatus !== EXIT_STATUS.success) return exitStatus
   const importExit = await history.awaitImport(deps.self)
   await awaitReplication(deps, id, name, emit)
-  for (const owner of await readLostSecrets(await openLocalStore(deps)))
-    emit(progressSteps.create('secret-lost', owner))
+  // The restore has succeeded even if this read fails, and `netq status` has the same list.
+  const lostSecrets = openLocalStore(deps).then(readLostSecrets)
+  for (const owner of await lostSecrets.catch(() => [])) emit(progressSteps.create('secret-lost', owner))
   return importExit
 }
 

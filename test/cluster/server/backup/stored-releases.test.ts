@@ -15,7 +15,9 @@ import { listBackups } from '../../../../src/cluster/backup/files.ts'
 import { readBackupSummary } from '../../../../src/cluster/backup/store-summary.ts'
 import { TempRedis } from '../../../../src/cluster/backup/temp-redis.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
+import { readStoredHashes } from '../../../../src/store/migrations/read.ts'
 import { ENCRYPTED_PREFIX } from '../../../../src/store/secrets/cipher.ts'
+import { SECRET_HASHES } from '../../../../src/store/secrets/fields.ts'
 import { discardCluster } from '../../../support/cluster.ts'
 import { fetchRest } from '../../../support/rest.ts'
 import { listExpectedAnswers } from '../../../support/stored-answers.ts'
@@ -119,10 +121,11 @@ describe.each(RECORDED_VERSIONS)('what %s stored', (version) => {
     // The migration's backup above is the last one with secrets in clear text.
     expect(await lab.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({ status: 0 })
     const after = await lab.loadBackup(listBackups(lab.server.paths)[0].path)
-    const keys = buildStoreKeys(after.prefix)
-    expect(await after.redis.hget(keys.settings, 'text')).toContain(ENCRYPTED_PREFIX)
-    expect(readFileSync(join(after.directory, 'appendonly.aof')).includes('sesame')).toBe(false)
-    expect(spawnSync('grep', ['-rq', 'sesame', lab.server.paths.redisData]).status).toBe(1)
+    const handle = { redis: after.redis, keys: buildStoreKeys(after.prefix) }
+    const settings = JSON.stringify(await readStoredHashes(handle, SECRET_HASHES))
+    expect([settings.includes(ENCRYPTED_PREFIX), settings.includes('sesame')]).toEqual([true, false])
+    const directories = [after.directory, lab.server.paths.redisData]
+    expect(spawnSync('grep', ['-rq', '--devices=skip', 'sesame', ...directories]).status).toBe(1)
 
     const query = async (token) => (await fetchRest(recording.address, '/api/v1/agents', { token })).status
     await expect.poll(() => query(recording.tokens.api)).toBe(200)
