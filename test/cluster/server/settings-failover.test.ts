@@ -8,9 +8,6 @@ import { TestCluster } from '../../support/cluster.ts'
 import { FakeOidcProvider } from '../../support/fake-oidc-provider.ts'
 import { until } from '../../support/until.ts'
 
-/** These change the servers' ports and logins. The files of the same names test them with a failover. */
-const TESTED_SEPARATELY = ['clear-text', 'store-access']
-
 const INPUT_FILES = {
   'intent.yml': 'rules:\n  internet:\n    from: role=leaf\n    reach: 0.0.0.0/0\n',
   'plan.dot': 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1"\n}\n',
@@ -82,7 +79,7 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 test('every setting has a case', () => {
-  const tested = new Set([...TESTED_SEPARATELY, ...CASES.map(([directory]) => directory)])
+  const tested = new Set(CASES.map(([directory]) => directory))
   expect([...tested].sort()).toEqual(SETTING_DIRECTORIES.toSorted())
 })
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { readRepoFile } from '../../support/markdown.ts'
 
-it.each(['Hardening checklist', 'Threat model'])('each line of "%s" names a test that exists', (heading) => {
+it.each(['Checklist', 'Threat model'])('each line of "%s" names a test that exists', (heading) => {
   const section = readRepoFile('docs/security.md')
     .split(/^## /m)
     .find((text) => text.startsWith(heading))!
