@@ -199,6 +199,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `list` | ServerListRow (server-list-events.ts) |
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
+ * | `accepted` | {hosts, separated by spaces}: those that the migration from store format 1 left accepted |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
@@ -219,6 +220,7 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   if (kind === AUDIT_SYSLOG_KEY) return toAuditSyslogEvent(buildEvent, change)
   if (kind === AUDIT_FAILURE_KEY) return toAuditFailureEvent(buildEvent, change)
   if (kind === 'held') return toThrottlingEvent(buildEvent, ip, change)
+  if (kind === 'accepted') return toAcceptedHostsEvent(buildEvent, change)
   if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildEvent, kind, change)
   return undefined
 }
@@ -343,6 +345,21 @@ function toPendingAgentsEvent(buildEvent: EventBuilder, kind: 'names' | 'enrolme
   if (state.to !== 'asked') return buildEvent('INFO', 'no agent asks for the name of another any more', true)
   const text = `other agents ask for the names of hosts that are known: ${detail}`
   return buildEvent('WARNING', `${text}; their data is rejected; ${hint}`)
+}
+
+/** Keeps the event within what a receiver displays. */
+const MAX_REVIEWED_HOSTS_CHARS = 1000
+
+function toAcceptedHostsEvent(buildEvent: EventBuilder, { before, after }: TableChange) {
+  if (before || typeof after?.hosts !== 'string') return undefined
+  const hosts = after.hosts.split(' ')
+  const list = truncatePrintable(hosts.join(', '), MAX_REVIEWED_HOSTS_CHARS)
+  const advice =
+    'review them in netq show agents, and lock out any that you do not know: netq revoke agent <hostname>'
+  return buildEvent(
+    'INFO',
+    `hosts from before the upgrade stay accepted (${hosts.length}): ${list}; ${advice}`,
+  )
 }
 
 function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
