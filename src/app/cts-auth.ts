@@ -136,6 +136,7 @@ function startAgentLoops(
         keys.scalarsChanged,
         keys.log,
         keys.hosts,
+        keys.unaccepted,
         keys.intent,
         keys.labels,
         keys.devices,
@@ -145,7 +146,7 @@ function startAgentLoops(
   })
   const addressPublisher = new AddressPublisher(openStore)
   startLoop(deps, 'monitored addresses', () => addressPublisher.poll(), {
-    triggers: [store.watch((keys) => [keys.scalarsChanged, keys.log, keys.hosts])],
+    triggers: [store.watch((keys) => [keys.scalarsChanged, keys.log, keys.hosts, keys.unaccepted])],
     minPauseMs: ADDRESS_PUBLICATION_PAUSE_MS,
   })
   const deviceAssigner = new DeviceAssigner(openStore, deps.log)
