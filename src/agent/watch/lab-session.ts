@@ -110,7 +110,7 @@ export class LabSession {
       server: LOOPBACK,
       port: REDIS_PORT,
       directory: this.agentsDirectory,
-      token: await createEnrollmentToken(this.run),
+      token: await this.issueToken(signal),
       bridgePid: network.hostThreadId,
       log,
     })
@@ -175,6 +175,19 @@ export class LabSession {
       this.fail('the server does not answer')
     signal.throwIfAborted()
     return server
+  }
+
+  /** The server answers queries before it accepts settings. */
+  private async issueToken(signal: AbortSignal): Promise<string> {
+    let token = ''
+    const isIssued = async () => {
+      token = await createEnrollmentToken(this.run).catch(() => '')
+      return token !== ''
+    }
+    if (!(await this.waitForServer('enrollment token', isIssued, SERVER_START_TIMEOUT_MS, signal)))
+      this.fail('the server accepts no settings')
+    signal.throwIfAborted()
+    return token
   }
 
   /** `check all` does not pass before it, and reports a failure. A history that is still empty is skipped. */
