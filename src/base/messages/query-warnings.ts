@@ -381,13 +381,12 @@ export const queryWarnings = defineCatalog({
       hostname: safeNameSchema,
       seconds: numberFactSchema,
       address: optionalField(safeTextSchema),
-      fingerprint: optionalField(safeTextSchema),
+      fingerprint: safeTextSchema,
     },
     (f) => {
       const from = f.address === undefined ? '' : `self-reported address ${f.address}, `
-      const identity = f.fingerprint === undefined ? 'no secret' : `fingerprint ${f.fingerprint}`
       return (
-        `ASKING: another agent (${from}${identity}) has been claiming the hostname ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}; ` +
+        `ASKING: another agent (${from}fingerprint ${f.fingerprint}) has been claiming the hostname ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}; ` +
         `its data is rejected. If that node was reinstalled: netq accept agent ${toPrintable(f.hostname)}`
       )
     },

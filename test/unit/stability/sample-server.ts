@@ -276,19 +276,22 @@ function createSampleStore(now: number): object {
     [keys.intent]: {
       rules: JSON.stringify([{ name: 'a', kind: 'reach', sources: ['*'], targets: ['leaf01'], vrf: 'red' }]),
     },
-    [keys.asking]: { leaf02: `${now} ${now} - ${digest} ${D}`, leaf03: `${now} ${now} - - -` },
+    [keys.asking]: { leaf02: `${now} ${now} - ${digest} ${D}`, leaf03: `${now} ${now} - ${digest} -` },
     [keys.auditState]: {
       syslog: JSON.stringify({ protocol: 'tls', host: D, port: 6514 }),
       problem: 'timed out',
     },
     [keys.credentials]: named('campus', { login: { type: 'snmp-v3', auth: { protocol: 'sha' } } }),
     [keys.devices]: named('sw1', { credential: 'campus' }),
-    [keys.owners]: { leaf04: digest },
+    [keys.owners]: { leaf04: digest, leaf05: digest },
+    [keys.unaccepted]: { leaf05: '-' },
   }
   const change = (why: string, last: string) => [`${now}-0`, ['from', B, 'to', A, 'why', why, 'last', last]]
   const lastWrite = String(now - SAMPLE_DURATION_MS)
   return {
     hgetall: async (key: string) => hashes[key] ?? {},
+    hkeys: async (key: string) => Object.keys(hashes[key] ?? {}),
+    hmget: async (key: string, ...fields: string[]) => fields.map((field) => hashes[key]?.[field] ?? null),
     hvals: async (key: string) => Object.values(hashes[key] ?? {}),
     hget: async (key: string, field: string) => hashes[key]?.[field] ?? null,
     smembers: async () => ['leaf01'],

@@ -56,7 +56,7 @@ describe('the statistics', () => {
     await redis.admin.call('FCALL', 'netq_push', 0, 'leaf01', 'cd', 0, 1, 1, '', 'P\tlink\tswp1\t{"a":1}')
     const memory = await redis.admin.info('memory')
     expect(await store.readStats()).toEqual({
-      limited: { rows: 0, tables: 0, bytes: 0, changes: 0, pace: 0 },
+      limited: { rows: 0, tables: 0, bytes: 0, shared: 0, changes: 0, pace: 0 },
       hellosRefused: 0,
       memoryUsedBytes: expect.any(Number),
       memoryMaxBytes: Number(/^maxmemory:(\d+)/m.exec(memory)?.[1]),

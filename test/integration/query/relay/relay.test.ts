@@ -404,7 +404,7 @@ describe("a node's credentials", () => {
     const replies = [NOT_ENROLLED, NOT_ENROLLED]
     await startNetqd(servers[0], async () => replies.pop() ?? respondWith('{}')())
     const { paths, relay } = createRelay([servers[0]])
-    replaceFile(paths.nodeIdentity, 'leaf01\n')
+    replaceFile(paths.nodeIdentity, `leaf01\n${'0'.repeat(64)}\n`)
     expect(await readReply(await relay.show(query))).toMatchObject({ status: 200, note: undefined })
   })
 

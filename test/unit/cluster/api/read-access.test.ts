@@ -26,7 +26,7 @@ function createClusterApi(
       if (key.endsWith('recipients')) return { ...recipients.map((record) => JSON.stringify(record)) }
       return key.includes('audit') ? auditState : {}
     },
-    smembers: async () => [],
+    hvals: async () => [],
     call: async () => '',
   }
   const deps = {

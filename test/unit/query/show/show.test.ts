@@ -405,11 +405,11 @@ describe('the show agents command', () => {
     const digest = '3f0a915cd27708ee0011223344556677889900aa'
     pendingReader.pendingAgents = [
       { hostname: 'leaf01', since, asked, digest, address: '10.0.1.1' },
-      { hostname: 'new1', since, asked },
-      { hostname: 'new2', since, asked },
+      { hostname: 'new1', since, asked, digest },
+      { hostname: 'new2', since, asked, digest },
       // These requests have expired.
-      { hostname: 'gone1', since, asked: NOW - 61 * SECOND },
-      { hostname: 'constructor', since, asked: NOW - 601 * SECOND },
+      { hostname: 'gone1', since, asked: NOW - 61 * SECOND, digest },
+      { hostname: 'constructor', since, asked: NOW - 601 * SECOND, digest },
     ]
     const { agents, notes: warnings } = await json(pendingReader, { question: 'agents' })
     expect(warnings.map((warning: { sentence: string }) => warning.sentence)).toEqual([
