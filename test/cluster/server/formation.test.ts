@@ -56,7 +56,9 @@ describe('formation', () => {
       expect(await showServers(name)).toEqual(before)
     }
     await cluster.getServer('ts01').ensureNetqd()
-    await startOneLinkNode(cluster, 'leaf01', join(cluster.folder, 'leaf01'), 'eth0', [a]).is('connected')
+    const node = startOneLinkNode(cluster, 'leaf01', join(cluster.folder, 'leaf01'), 'eth0', [a])
+    await node.is('connected')
+    await node.stop()
     await expectRefusal('ts01', [b, a, c], `netq config ts add server ${a} ${b} ${c}`)
     await addServers('ts02', [b, a, c])
     await expectRefusal('ts01', [b, a, c], `${a} is in use`)

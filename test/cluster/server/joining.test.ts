@@ -1,11 +1,11 @@
-import { rmSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { callDaemon } from '../../../src/base/http/client/rpc-client.ts'
 import { replaceFile } from '../../../src/base/platform/files.ts'
-import { joinTokenRoute } from '../../../src/cluster/definitions/routes.ts'
-import { JOIN_SCRIPT } from '../../../src/cluster/definitions/server-join.ts'
+import { joinPinsRoute, joinTokenRoute } from '../../../src/cluster/definitions/routes.ts'
+import { JOIN_SCRIPT, type JoinGrant } from '../../../src/cluster/definitions/server-join.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { VERSION } from '../../../src/version.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -34,12 +34,23 @@ async function issueToken(line: string): Promise<string> {
 }
 
 const present = (token: string, fields: object = {}) =>
-  callDaemon(
+  callDaemon<JoinGrant>(
     cluster.getServer('ts01').paths.ctsAdminSocket,
     joinTokenRoute.path,
     { token, hostname: 'ts03', agent: '-', ...fields },
     30_000,
   )
+
+/** Does what join.sh does once netq is installed. */
+async function joinByLine(server: LabServer, token: string): Promise<string> {
+  const { servers } = await present(token, { hostname: server.name, fingerprint: readFingerprint(server) })
+  const others = servers.filter(({ address }) => address !== server.address)
+  await callDaemon(server.paths.ctsAdminSocket, joinPinsRoute.path, {
+    pins: others.flatMap(({ address, fingerprint }) => (fingerprint ? { server: address, fingerprint } : [])),
+    invited: others.filter(({ fingerprint }) => !fingerprint).map(({ address }) => address),
+  })
+  return (await cluster.addServers(server.name)).out
+}
 
 test("the servers' own agents join a cluster with closed enrollment, and so does a replacement's", async () => {
   await cluster.start()
@@ -47,8 +58,16 @@ test("the servers' own agents join a cluster with closed enrollment, and so does
   const agents = cluster.servers.map((server) => startOwnAgent(server))
   for (const agent of agents) await agent.is('connected')
   await succeed('ts01', 'set enrollment token')
-  for (const { name } of cluster.servers)
-    await succeed(name, `config ts add server ${cluster.addresses.join(' ')}`)
+  // A fake: only the machines tier runs the script.
+  replaceFile(join(first.paths.downloads, JOIN_SCRIPT), `#!/bin/sh\nVERSION=${VERSION}\n`)
+  // A machine that is already waiting at a listed address needs the token too.
+  await succeed('ts03', `config ts add server ${cluster.addresses.join(' ')}`)
+  const { out } = await netq('ts01', `setup join ${cluster.addresses.join(' ')}`)
+  const [secondToken = '', thirdToken = ''] = out.match(/join_\S+/g) ?? []
+  expect(await joinByLine(second, secondToken)).toContain(`Now run the same command on ${third.address}`)
+  for (const { paths } of [first, second])
+    expect(JSON.parse(readFileSync(paths.clusterState, 'utf8')).pins).not.toHaveProperty([third.address])
+  expect(await joinByLine(third, thirdToken)).toContain('HA mode is on')
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   for (const agent of agents) await expectInCluster(agent)
 
@@ -69,10 +88,7 @@ test("the servers' own agents join a cluster with closed enrollment, and so does
 })
 
 test('a join line admits a reinstalled server once, at its address, for a short time', async () => {
-  const first = cluster.getServer('ts01')
   const server = cluster.getServer('ts04')
-  // A fake: only the machines tier runs the script.
-  replaceFile(join(first.paths.downloads, JOIN_SCRIPT), `#!/bin/sh\nVERSION=${VERSION}\n`)
   expect((await netq('ts01', `setup join ${server.address}`)).err).toContain('has joined already')
   expect((await netq('ts01', 'setup join 127.0.0.9')).err).toContain('is not in the server list')
   await server.stop()
@@ -103,8 +119,6 @@ test('a join line admits a reinstalled server once, at its address, for a short 
 
 test('a replacement with a join line needs its token, and is withdrawn when the line expires', async () => {
   const server = cluster.getServer('ts03')
-  rmSync(server.paths.root, { recursive: true })
-  await server.start()
   await cluster.waitUntilStandalone('ts03')
   const order = cluster.addresses.slice(0, 3).join(' ')
   const showPending = async () => JSON.parse((await netq('ts01', 'config ts show server json')).out).pending
