@@ -163,6 +163,7 @@ const neededForMachines = [
   ['debootstrap', 'debootstrap'],
   ['rpmbuild', 'rpm'],
   ['systemd-nspawn', 'systemd-container'],
+  ['tcpdump', 'tcpdump'],
   ...kernel(process.arch),
 ]
 

@@ -62,6 +62,11 @@ export class MachineSet {
     return this.network.inside(this.getMachine(name).address)
   }
 
+  /** The network namespace of the bridge `br0`, which carries all traffic between the machines. */
+  get bridgeNamespace(): string {
+    return this.network.locatePort(EXTERNAL_HOST.address).namespace
+  }
+
   remove(): void {
     for (const machine of this.machines) machine.remove()
     this.network.remove()

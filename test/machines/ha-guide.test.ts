@@ -1,23 +1,73 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
-import { MachineSet } from '../../lab/machines/machine-set.ts'
+import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
+import { readSecrets } from '../../src/base/config/secrets.ts'
+import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { skip } from '../setup/skip.ts'
+import { expectSuccess } from '../support/containers.ts'
 import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../support/ha-guide.ts'
 import { Load } from '../support/load.ts'
 import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { PacketCapture } from '../support/packet-capture.ts'
+import { SECRET } from '../support/receiver.ts'
+import { RemoteReceiver } from '../support/remote-receiver.ts'
 import { until } from '../support/until.ts'
+
+/** A host that the guide does not have. */
+const FURTHER_HOST = { name: 'leaf01', address: '10.0.0.21' }
+const NODES = ['switch', FURTHER_HOST.name]
+/** The switch reaches only the two ports that the guide names. */
+const SWITCH_FIREWALL = `table inet guide { chain output {
+  type filter hook output priority 0; policy drop;
+  oif lo accept; tcp dport { 6379, 26379 } accept;
+}; }`
+/** Without repetition, so that Redis's compression keeps at least one half of each in one piece. */
+const CREDENTIAL = { name: 'qzvkxwjpmbhygfdu', community: 'Rk7Tq2Zx9Vw4Jm6Y' }
+/** An interface of the switch. */
+const INTERFACE = 'canary0'
+/** Sent in clear text, to prove that the capture would show it. */
+const PROBE_TEXT = 'text-in-the-clear'
 
 const blocker = findMachineBlocker()
 const page = readGuideSections()
 let folder = ''
 let set: MachineSet
 let load: Load
+let capture: PacketCapture
+const receiver = new RemoteReceiver()
 
 const on = (name: string) => set.getMachine(name === 'netq-ts' ? 'ts01' : name)
+
+const run = (name: string, command: string) => expectSuccess(on(name).type('cumulus', command))
+
+function runInNetwork(name: string, ...argv: string[]): void {
+  const [enter = '', ...args] = set.enterNetwork(name)
+  execFileSync(enter, [...args, ...argv])
+}
+
+const waitUntilFresh = (hostname: string) =>
+  expect
+    .poll(() => run('ts01', `netq ${hostname} show agents; true`))
+    .toMatch(new RegExp(`^${hostname} +Fresh `, 'm'))
+
+/** Lists the cluster's key and passwords, the agents' secrets, and those of the channel and the credential. */
+function listSecrets(): string[] {
+  const { key, reader, notifier, replica, sentinel } = readSecrets(resolvePaths(on('ts01').root))!
+  const ofAgents = ['ts01', 'ts02', ...NODES].map(
+    (name) => /\w{32,}/.exec(readFileSync(resolvePaths(on(name).root).agentSecret, 'utf8'))![0],
+  )
+  return [key, reader, notifier, replica, sentinel, ...ofAgents, SECRET, CREDENTIAL.community]
+}
+
+/** Also finds a text that is split in two, as between two packets. */
+const containsHalf = (data: Buffer, text: string) =>
+  [text.slice(0, text.length / 2), text.slice(text.length / 2)].some((half) => data.includes(half))
 
 /** Runs one section of the guide, checking all machines after each command. */
 async function follow(heading: string): Promise<void> {
@@ -38,9 +88,9 @@ async function expectNothingLost(...names: string[]): Promise<void> {
   }
 }
 
-async function waitForIdleNetqd(): Promise<void> {
-  await until('netqd on the switch is idle', async () => {
-    const { out } = await on('switch').system('systemctl', 'show', '--property=StatusText', 'netqd')
+async function waitForIdleNetqd(name = FURTHER_HOST.name): Promise<void> {
+  await until(`netqd on ${name} is idle`, async () => {
+    const { out } = await on(name).system('systemctl', 'show', '--property=StatusText', 'netqd')
     return out.startsWith('StatusText=Idle')
   })
 }
@@ -58,13 +108,22 @@ else describe('NetQ HA guide on booted machines', defineTests)
 function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage())
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage(), [
+      ...GUIDE_HOSTS,
+      FURTHER_HOST,
+    ])
     set.create()
+    runInNetwork('switch', 'nft', SWITCH_FIREWALL)
+    runInNetwork('switch', 'ip', 'link', 'add', INTERFACE, 'type', 'bridge')
+    await receiver.start(set.outside, EXTERNAL_HOST.address)
+    capture = new PacketCapture(join(folder, 'traffic.pcap'))
+    // The receiver is an outside service, and takes plain HTTP.
+    await capture.start(set.bridgeNamespace, `not tcp port ${new URL(receiver.url).port}`)
     await Promise.all(set.machines.map((machine) => machine.boot()))
   }, 300_000)
 
   afterAll(async () => {
-    await load?.stop()
+    await Promise.all([load?.stop(), capture?.stop(), receiver.stop()])
     set?.remove()
     rmSync(folder, { recursive: true, force: true })
   })
@@ -73,17 +132,23 @@ function defineTests() {
 
   it('the packages install, and every machine runs', async () => {
     await Promise.all(
-      set.machines.map((machine) => installOn(machine, machine.name === 'switch' ? 'node' : 'server')),
+      set.machines.map((machine) => installOn(machine, NODES.includes(machine.name) ? 'node' : 'server')),
     )
     // The guide's commands then find netqd idle on the switch. On a server the setting has no effect.
     const dropIn = '/etc/systemd/system/netqd.service.d'
     const script = `mkdir ${dropIn} && printf '[Service]\\nEnvironment=NETQ_IDLE_SECONDS=1\\n' > ${dropIn}/idle.conf &&
       systemctl daemon-reload && systemctl restart netqd`
-    for (const name of ['switch', 'ts01'])
+    for (const name of [...NODES, 'ts01'])
       expect(await on(name).system('sh', '-c', script)).toMatchObject({ status: 0 })
-    await waitForIdleNetqd()
+    await waitForIdleNetqd('switch')
     await expectHealthy(set.machines)
   }, 300_000)
+
+  it('the first server is in use, with a channel and a credential', async () => {
+    await waitUntilFresh('ts01')
+    await run('ts01', `netq add channel webhook hook url ${receiver.url} secret '${SECRET}'`)
+    await run('ts01', `netq add credential ${CREDENTIAL.name} snmp-v2c community ${CREDENTIAL.community}`)
+  })
 
   it('Enabling HA Mode', async () => {
     await follow('Enabling HA Mode')
@@ -93,8 +158,27 @@ function defineTests() {
     await load.waitForWrites()
   })
 
-  it('an idle netqd on the switch behaves as a running service', async () => {
-    const node = on('switch')
+  it('has the rows of the switch, which reaches only ports 6379 and 26379', async () => {
+    await waitUntilFresh('switch')
+    await expect.poll(() => run('ts01', 'netq switch show interfaces')).toContain(INTERFACE)
+  })
+
+  it('a further host without a token reports, and reads nothing until it is accepted', async () => {
+    const { name } = FURTHER_HOST
+    await run(name, 'netq config add server 10.0.0.5 10.0.0.6 10.0.0.7 && netq config restart agent')
+    await waitUntilFresh(name)
+    for (const query of ['show agents', 'switch show interfaces', `${name} show interfaces`])
+      expect(await on(name).type('cumulus', `netq ${query}`), query).toEqual({
+        status: 3,
+        out: '',
+        err: expect.stringContaining(`netq accept agent ${name}`),
+      })
+    await run('ts01', `netq accept agent ${name} yes`)
+    await expect.poll(() => run(name, 'netq switch show interfaces; true')).toContain(INTERFACE)
+  })
+
+  it('an idle netqd on a node behaves as a running service', async () => {
+    const node = on(FURTHER_HOST.name)
     const systemctl = async (...args: string[]) => (await node.system('systemctl', ...args)).out.trim()
     const show = (property: string) => systemctl('show', '--value', `--property=${property}`, 'netqd')
     const query = () => node.system('runuser', '-u', 'nobody', '--', 'netq', 'switch', 'show', 'agents')
@@ -184,6 +268,23 @@ function defineTests() {
     await expectClusterHealthy('ts01', 'ts02', 'ts04')
   })
 
+  it('has sent no secret and no table row in clear text', async () => {
+    runInNetwork('ts01', 'bash', '-c', `echo ${PROBE_TEXT} >/dev/udp/${FURTHER_HOST.address}/9`)
+    await expect.poll(() => capture.contains(PROBE_TEXT)).toBe(true)
+    const traffic = await capture.finish()
+    const { prefix } = readSecrets(resolvePaths(on('ts01').root))!
+    expect([...listSecrets(), prefix].filter((secret) => containsHalf(traffic, secret))).toEqual([])
+    const rowTexts = [INTERFACE, 'adminState', 'netq_push', CREDENTIAL.name, 'REPLCONF', '__sentinel__']
+    expect(rowTexts.filter((text) => traffic.includes(text))).toEqual([])
+  })
+
+  it('has no secret in a new backup', async () => {
+    const [path] = /\S+\.gz/.exec(await run('ts01', 'netq config ts backup'))!
+    const backup = gunzipSync(readFileSync(join(on('ts01').root, path)))
+    expect(containsHalf(backup, CREDENTIAL.name)).toBe(true)
+    expect(listSecrets().filter((secret) => containsHalf(backup, secret))).toEqual([])
+  })
+
   it('survives a reboot of each machine in turn', async () => {
     for (const name of ['ts04', 'ts02', 'ts01']) {
       await on(name).reboot()
@@ -202,7 +303,7 @@ function defineTests() {
     await load.quiet()
     await until('everything is acknowledged', () => load.complete())
     await expectNothingLost('ts01', 'ts02', 'ts04')
-    for (const machine of ['ts01', 'switch'].map(on)) {
+    for (const machine of ['ts01', FURTHER_HOST.name].map(on)) {
       const { out } = await machine.type('cumulus', 'netq switch show agents')
       expect(out).toMatch(/^switch +Fresh /m)
     }
