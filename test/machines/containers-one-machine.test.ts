@@ -41,6 +41,8 @@ function defineTests(): void {
     it('come up as a formed cluster with an agent', async () => {
       await compose('up', '--detach')
       expect(await getService('ts02').waitForCluster()).toBe('10.77.0.5')
+      await getService('ts01').waitForOutput('netq show agents', /^node01 +Fresh /m)
+      await getService('ts01').run('netq accept agent node01 yes')
       await getService('agent').waitForOutput('netq show agents', /^node01 +Fresh /m)
       await getService('ts03').waitForOutput('netq config ts check; echo status $?', /status 0/)
     })
@@ -125,7 +127,7 @@ function defineTests(): void {
         '--name=single',
         '--volume=single:/data',
         '--env=NETQ_TIMER_SECONDS=3',
-        '--publish=6379-6380:6379-6380',
+        '--publish=6379:6379',
       ]
       await expectSuccess(run('--detach', ...options, 'netq-server'))
       await getServer().waitForOutput('netq-health', /^healthy/)

@@ -116,7 +116,6 @@ function defineTests() {
     await logIn(page, 'cumulus', SECRET)
     expect((await type('server', 'sudo netq setup node')).err).toContain('WARNING: enrollment is open')
     await page.getByRole('link', { name: 'Set up netq' }).click()
-    await page.locator('form').getByRole('button', { name: 'Harden', exact: true }).waitFor()
     for (const scope of [page, page.locator('form')])
       await scope.getByRole('button', { name: 'Create the install line' }).click()
     await run('tar', 'sudo rm /usr/bin/apt-get')
@@ -141,7 +140,6 @@ function defineTests() {
 
   it('netq setup asks its questions on a terminal, and prints the line unbroken', async () => {
     const dialog = [
-      ['and a login', ''],
       ['Send pages', 'webhook'],
       ['URL:', receiver.url],
       ['not shown', 'short'],
@@ -163,7 +161,6 @@ function defineTests() {
     expect(output).not.toContain(SECRET)
     await receiver.waitForEvent('the test arrives', /TEST/)
     expect(await run('server', 'netq show enrollment; netq show flow-learning')).toMatch(/\(token\).*is on/s)
-    expect(await run('server', 'netq show store-access json')).toContain('"enrolled"')
   })
 
   it('the new network has one line for its missing time daemon, and no incomplete past', async () => {
@@ -179,7 +176,7 @@ function defineTests() {
 
   it('and runs again with flags alone', async () => {
     line = findLine(
-      await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' probes harden yes`),
+      await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' probes yes`),
     )
     const files = readdirSync(join(set.getMachine('server').root, DOWNLOADS))
     expect(files.filter((name) => /^netq-agent_.*_(amd|arm)64\.(deb|rpm|tar\.gz)$/.test(name))).toHaveLength(
@@ -318,7 +315,7 @@ function defineTests() {
     expect(sent.map(({ severity }) => severity)).toEqual(['WARNING'])
   })
 
-  it('a node without a token waits for approval by the hardened server', async () => {
+  it('a node without a token waits for approval after setup', async () => {
     const reset = 'systemctl stop netq-agent && rm -r /var/lib/netq/agent/* && hostname late'
     await run('deb', `sudo sh -c '${reset} && echo late >/etc/hostname'`)
     await run('deb', 'sudo netq config add server 10.0.0.5 && sudo netq config restart agent')

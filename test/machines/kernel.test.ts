@@ -144,7 +144,7 @@ function defineTests() {
       [/^ts01 +dummy0 +dummy +down +default +Admin: down, /m, /^ts01 +blue +vrf +up +blue +Table: 1002, /m],
     )
     const { out } = await machine.script('ss --no-header --tcp --numeric state established')
-    expect(out).toMatch(/ 192\.0\.2\.2%blue:\d+ +10\.0\.0\.5:6380 /)
+    expect(out).toMatch(/ 192\.0\.2\.2%blue:\d+ +10\.0\.0\.5:6379 /)
   }, 300_000)
 
   it('log no error', async () => {

@@ -135,17 +135,7 @@ function defineTests() {
     await cluster.waitForOutput('ts03', 'netq switch show agents', /^switch +Fresh /m)
   })
 
-  it("refuses and allows clear text with the services' real users", async () => {
-    const everywhere = (choice: string) =>
-      until(`clear text is ${choice}`, async () => {
-        const { out } = await on('ts02').type('cumulus', 'netq show clear-text json')
-        const { servers } = JSON.parse(out) as { servers: { clearText: string }[] }
-        return servers.every(({ clearText }) => clearText === choice)
-      })
-    await cluster.run('ts01', 'netq set clear-text refused')
-    await everywhere('refused')
-    await cluster.waitUntilHealthy()
-    // Store clients and a restarted Redis reconnect as their real users.
+  it('reconnects a restarted Redis and its clients as their real users', async () => {
     const master = await cluster.findMaster()
     const replica = SERVERS.find((name) => name !== master)!
     await on(replica).system('systemctl', 'restart', 'netq-redis')
@@ -154,9 +144,6 @@ function defineTests() {
     await cluster.waitUntilHealthy()
     await cluster.waitForOutput(replica, 'netq switch show agents', /^switch +Fresh /m)
     expect(await on(replica).system('cts-backup')).toMatchObject({ status: 0 })
-    await cluster.run('ts03', 'netq set clear-text allowed')
-    await everywhere('allowed')
-    await cluster.waitUntilHealthy()
   })
 
   it('has every change once and logged no error', async () => {
