@@ -10,10 +10,12 @@ import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { saveLogsOnFailure } from '../support/machines.ts'
 import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
+import { enrollByToken, hardenLastRelease, spoolInterface } from '../support/upgrade.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const HOSTS = [...SERVERS, 'switch']
 const PREVIOUS = { netq_version: LAST_RELEASE.version }
+const STOPPED = { netq_stopped_upgrade: true }
 const RUN_TIMEOUT_MS = 600_000
 /** The machines reach no mirror. */
 const INVENTORY = `
@@ -80,8 +82,15 @@ function defineTests(): void {
     expect(Object.values(changed).filter(Boolean), output).toEqual([])
   }
 
+  async function purge() {
+    for (const machine of cluster.set.machines) {
+      const packages = SERVERS.includes(machine.name) ? ['netq-ts', 'netq-agent'] : ['netq-agent']
+      expect((await machine.system('apt-get', 'purge', '--yes', ...packages)).status).toBe(0)
+    }
+  }
+
   async function expectAgents(version: string) {
-    const { agents } = JSON.parse(await cluster.run('switch', 'netq show agents json'))
+    const { agents } = JSON.parse(await cluster.run('ts01', 'netq show agents json'))
     expect(agents).toEqual(
       expect.arrayContaining(
         HOSTS.map((hostname) => expect.objectContaining({ hostname, version, status: 'Fresh' })),
@@ -92,7 +101,11 @@ function defineTests(): void {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
     const image = ensureBaseImage({ system: 'debian-12-ansible' })
-    cluster = new MachineCluster(directory, {}, { server: image, node: image })
+    cluster = new MachineCluster(
+      directory,
+      { checkout: buildCommit(LAST_RELEASE.commit).checkout },
+      { server: image, node: image },
+    )
     cluster.set.create()
     await Promise.all(cluster.set.machines.map((machine) => machine.boot()))
     for (const path of ['package.json', 'packaging/ansible', 'dist/deb'])
@@ -150,6 +163,13 @@ function defineTests(): void {
     await on('ts03').system('systemctl', 'start', 'netq-appliance')
   })
 
+  it('does not upgrade a cluster that is not hardened, and names the host that prevents it', async () => {
+    const { hasFailed, output } = await play()
+    expect(output).toMatch(/would split the cluster.*cannot log in: switch.*netq_stopped_upgrade=true/s)
+    expect(hasFailed).toBe(true)
+    await expectAgents(LAST_RELEASE.version)
+  })
+
   it('stops at the first server whose installation fails', async () => {
     mkdirSync(inCheckout('broken'))
     for (const file of readdirSync(inCheckout('dist/deb')))
@@ -162,6 +182,8 @@ function defineTests(): void {
   it('upgrades the replicas, the master and then the node, and loses nothing', async () => {
     cluster.load.start()
     await cluster.waitUntilHealthy()
+    await enrollByToken(cluster.netqOn('ts01'), cluster.netqOn('switch'))
+    await hardenLastRelease(cluster.netqOn('ts01'))
     expect((await expectSuccess({}, { options: '--check' })).changed).toEqual({
       ts01: 1,
       ts02: 1,
@@ -179,11 +201,29 @@ function defineTests(): void {
     await cluster.load.stop()
   })
 
+  it('upgrades an unhardened cluster while it is stopped, and loses nothing', async () => {
+    await purge()
+    await expectSuccess(PREVIOUS)
+    // The agents of the purged cluster have pinned its certificates.
+    rmSync(join(directory, 'load'), { recursive: true })
+    cluster.load.start()
+    await cluster.waitUntilHealthy()
+    await expectRefusal(/needs every server/, STOPPED, { options: '--limit ts01,ts02' })
+    const { output } = await expectSuccess(STOPPED, { options: '--limit netq_servers' })
+    expect(output).toContain('Agents that cannot log in: switch')
+    expect(output).not.toContain('would split')
+    await spoolInterface('spooled0', cluster.set.enterNetwork('switch'), (script) =>
+      cluster.run('switch', `sudo ${script}`),
+    )
+    await expectSuccess(STOPPED)
+    await expectAgents(VERSION)
+    await cluster.waitForOutput('ts01', 'netq switch show interfaces changes', /spooled0/)
+    await cluster.expectNothingLost()
+    await cluster.load.stop()
+  })
+
   it('installs this release with an enrollment token for the node', async () => {
-    for (const machine of cluster.set.machines) {
-      const packages = SERVERS.includes(machine.name) ? ['netq-ts', 'netq-agent'] : ['netq-agent']
-      expect((await machine.system('apt-get', 'purge', '--yes', ...packages)).status).toBe(0)
-    }
+    await purge()
     await expectSuccess({}, { options: '--limit netq_servers' })
     await cluster.run('ts01', 'netq set enrollment token')
     const [token] = /^enrol_\S+/m.exec(await cluster.run('ts01', 'netq add enrollment-token lab'))!

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -13,6 +13,7 @@ import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/m
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
+import { enrollByToken, hardenLastRelease } from '../support/upgrade.ts'
 
 // test/system/server/rolling-upgrade.test.ts kills the master at each stage of this upgrade.
 
@@ -103,6 +104,27 @@ function defineTests(): void {
 
   saveLogsOnFailure(() => cluster.set.machines)
 
+  it('is refused until the cluster is hardened, and leaves the last release installed and running', async () => {
+    const master = cluster.set.getMachine(await cluster.findMaster())
+    const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
+    await expect(master.install(packages)).rejects.toThrow(
+      /would split the cluster.*config ts harden.*systemctl stop.*Agents that cannot log in: switch\s/s,
+    )
+    const states = "dpkg --list netq-agent netq-ts | awk '/netq-/ { print $1, $3 }'"
+    expect(await cluster.run(master.name, `${states}; sudo dpkg --audit; netq --version`)).toBe(
+      `ii 1:${PREVIOUS.version}\nii 1:${PREVIOUS.version}\nnetq ${PREVIOUS.version}\n`,
+    )
+    await cluster.waitUntilHealthy()
+  })
+
+  it('passes the check once the node has a token and the cluster is hardened', async () => {
+    await enrollByToken(cluster.netqOn('ts01'), cluster.netqOn('switch'))
+    await hardenLastRelease(cluster.netqOn('ts01'))
+    copyFileSync(packageFile('netq-agent'), join(cluster.set.getMachine('ts02').root, 'agent.deb'))
+    expect(await cluster.run('ts02', 'dpkg-deb --info /agent.deb preinst | sudo sh -s check')).toBe('')
+    await cluster.waitUntilHealthy()
+  })
+
   it('keeps the cluster healthy, and the store in its format, while the replicas are upgraded', async () => {
     const master = await cluster.findMaster()
     for (const name of SERVERS.filter((server) => server !== master)) await upgradeServer(name)
@@ -188,19 +210,12 @@ function defineTests(): void {
 
   it('has logged no error', () => cluster.expectNoErrorsLogged())
 
-  it('hardens the store with agents of the last release, and the upgraded node logs in', async () => {
-    // The master's Redis restarts only as a replica, and a default hostname has no secret.
+  it("restarts the master's Redis after a step-down, and the upgraded node rotates its secret", async () => {
     await cluster.run(await cluster.findMaster(), 'netq config ts step-down')
-    const name = join(cluster.set.getMachine('switch').root, 'etc/netq/config.d/name.yml')
-    writeFileSync(name, 'netq-agent:\n  hostname: leaf01\n')
-    await cluster.run('switch', 'netq config restart agent')
-    await expect.poll(() => query('ts01', 'show store-access')).toMatchObject({ hostsWithoutLogin: [] })
-    const harden = 'netq config ts harden yes'
-    await cluster.waitForOutput('ts01', harden, /(?<!Left out: )set store-access enrolled/)
-    await cluster.waitForOutput('ts02', 'netq show store-access', /^Store access is enrolled.*\n$/)
+    await cluster.waitUntilHealthy()
     expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
     await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
-    await cluster.waitForOutput('switch', 'netq leaf01 show agents', /^leaf01 +Fresh/m)
+    await cluster.waitForOutput('switch', 'netq switch show agents', /^switch +Fresh/m)
   })
 
   it('restores the backup of the migration, in the new format', async () => {

@@ -10,36 +10,42 @@ import { expectHealthy, expectTable } from '../support/ha-guide.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
+import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
+import { spoolInterface } from '../support/upgrade.ts'
 
-/** By default, release 0.1.0. Its first build, f0105f509, also ran its services as the user netq. */
-const FROM_COMMIT = process.env.NETQ_UPGRADE_FROM ?? '4e690275f'
+/** By default also release 0.1.0. Its first build, f0105f509, ran its services as the user netq. */
+const FROM_COMMITS = [LAST_RELEASE.commit, process.env.NETQ_UPGRADE_FROM ?? '4e690275f']
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120
 const STOP_SERVER = 'sudo systemctl stop netq-appliance cts-auth.socket'
 
-const TITLE = `an upgrade of a stopped cluster from ${FROM_COMMIT}`
+const TITLE = 'an upgrade of a stopped cluster'
 const skipReason = findMachineBlocker()
 if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
-else describe(TITLE, defineTests)
+else describe.each(FROM_COMMITS)(`${TITLE} from %s`, defineTests)
 
-function defineTests(): void {
+function defineTests(commit: string): void {
+  /** Only then do the pushing agents work with the upgraded servers. */
+  const isLastRelease = commit === LAST_RELEASE.commit
   let directory: string
   let cluster: MachineCluster
   let before: object[]
 
   const listServers = () => SERVERS.map((name) => cluster.set.getMachine(name))
+  const listPackages = () => [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
   const readInterfaces = async (name: string): Promise<object[]> =>
     JSON.parse(await cluster.run(name, "netq 'agent*' show interfaces json")).link
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
-    cluster = new MachineCluster(directory, buildCommit(FROM_COMMIT))
+    cluster = new MachineCluster(directory, buildCommit(commit))
     await cluster.start()
     await until(
       'all interfaces are stored',
       async () => (await readInterfaces('ts01')).length === PUSHED_INTERFACES,
     )
+    if (isLastRelease) return
     await cluster.expectNothingLost()
     await cluster.load.stop()
     before = await readInterfaces('ts01')
@@ -52,18 +58,33 @@ function defineTests(): void {
 
   saveLogsOnFailure(() => cluster.set.machines)
 
+  it('is refused while one other server runs, also on a stopped server', async () => {
+    await Promise.all(['ts01', 'ts02'].map((name) => cluster.run(name, STOP_SERVER)))
+    const refusal = cluster.set.getMachine('ts01').install(listPackages())
+    await expect(refusal).rejects.toThrow(/would split the cluster.*\n {2}10\.0\.0\.7 runs [^\n]*\nnetq /s)
+    expect(await cluster.run('ts01', 'sudo dpkg --audit; netq --version')).not.toContain(VERSION)
+  })
+
   it('forms the cluster again', async () => {
     await Promise.all(SERVERS.map((name) => cluster.run(name, STOP_SERVER)))
-    const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
-    for (const server of listServers()) await server.install(packages)
+    await spoolInterface('spooled0', cluster.set.enterNetwork('switch'), (script) =>
+      cluster.run('switch', `sudo ${script}`),
+    )
+    for (const server of listServers()) await server.install(listPackages())
     for (const server of listServers()) await expectTable(server)
     await expectHealthy(cluster.set.machines)
     for (const name of SERVERS) await expect.poll(() => cluster.readStoreFormat(name)).toBe('2')
   }, 600_000)
 
-  it('has the same rows on every server', async () => {
-    for (const name of SERVERS) await expect.poll(() => readInterfaces(name)).toMatchObject(before)
-  })
+  if (isLastRelease)
+    it('gets the agents that can log in back, with every change that they made meanwhile', async () => {
+      await cluster.load.waitForWrites()
+      await cluster.expectNothingLost()
+    })
+  else
+    it('has the same rows on every server', async () => {
+      for (const name of SERVERS) await expect.poll(() => readInterfaces(name)).toMatchObject(before)
+    })
 
   it('has transferred the files to the users of the services', async () => {
     const find = 'find /etc/cts /var/lib/cts /var/log /run/netq -printf "%u\\n"'
@@ -72,10 +93,15 @@ function defineTests(): void {
       expect((await server.system('sh', '-c', REDIS_USER_CHECK)).out).toBe('netq-redis\nnetq-redis\n')
   })
 
-  it('takes the reports of the upgraded node', async () => {
-    await cluster.set.getMachine('switch').install([ensureUncompressed(packageFile('netq-agent'))])
+  it('takes the spool of the upgraded node, which reads once it is accepted', async () => {
+    const node = cluster.set.getMachine('switch')
+    await node.install([ensureUncompressed(packageFile('netq-agent'))])
     await expect
-      .poll(async () => JSON.parse(await cluster.run('switch', 'netq switch show agents json')).agents)
+      .poll(async () => JSON.parse(await cluster.run('ts01', 'netq switch show agents json')).agents)
       .toMatchObject([{ hostname: 'switch', status: 'Fresh', version: VERSION }])
+    await cluster.waitForOutput('ts01', 'netq switch show interfaces changes', /spooled0/)
+    expect((await node.type('cumulus', 'netq show agents')).err).toContain('netq accept agent switch')
+    await cluster.acceptHost('switch')
+    await cluster.waitForOutput('switch', 'netq switch show agents', /^switch +Fresh /m)
   })
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect } from 'vitest'
+import type { CommitBuild } from '../../lab/cluster/commit-build.ts'
 import { LabNetwork } from '../../lab/cluster/netns.ts'
 import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
@@ -89,6 +90,7 @@ export class ContainerHost extends Container {
   readonly address: string
   /** The variables of the file .env. */
   readonly variables: NodeJS.ProcessEnv
+  composeFile = join(CONTAINER_FILES, 'compose.yml')
 
   constructor(engine: ContainerEngine, address: string, data: string) {
     super(engine, SERVER_CONTAINER)
@@ -97,7 +99,7 @@ export class ContainerHost extends Container {
   }
 
   compose(...args: string[]): Promise<string> {
-    return expectSuccess(this.engine.compose(join(CONTAINER_FILES, 'compose.yml'), this.variables, ...args))
+    return expectSuccess(this.engine.compose(this.composeFile, this.variables, ...args))
   }
 }
 
@@ -108,8 +110,11 @@ export class ContainerLab {
   readonly hosts: readonly ContainerHost[]
   /** Three agents on the client host that push numbered changes. */
   readonly load: Load
+  private readonly release: CommitBuild | undefined
 
-  constructor(hostCount: number) {
+  /** @param release provides the code of the pushing agents, and further images with the tag `previous` */
+  constructor(hostCount: number, release?: CommitBuild) {
+    this.release = release
     const hosts = HOST_ADDRESSES.slice(0, hostCount).map((address, i) => ({ name: `ts0${i + 1}`, address }))
     const client = { name: 'client', address: CLIENT_ADDRESS }
     this.network = new LabNetwork(`nqt-${process.env.NETQ_TEST_RUN}-`, [...hosts, client])
@@ -119,7 +124,10 @@ export class ContainerLab {
     })
     const folder = join(this.directory, 'load')
     const inside = this.network.inside(CLIENT_ADDRESS)
-    this.load = new Load({ kind: 'agent', count: 3, servers: HOST_ADDRESSES, folder }, inside)
+    this.load = new Load(
+      { kind: 'agent', count: 3, servers: HOST_ADDRESSES, folder, checkout: release?.checkout },
+      inside,
+    )
   }
 
   /** Starts the engines. The first builds the images, and the others share its layers. */
@@ -128,13 +136,19 @@ export class ContainerLab {
     const [first, ...others] = this.hosts.map(({ engine }) => engine)
     await first!.start()
     await first!.importImage(ensureImageBase(system), 'localhost/lab-base')
-    await buildImages({
-      packages: { 'netq-agent': packageFile('netq-agent'), 'netq-ts': packageFile('netq-ts') },
-      tags: ['latest'],
-      baseImage: 'localhost/lab-base',
-      extraPackages: [],
-      runBuild: (args) => expectSuccess(first!.docker('build', '--network=none', ...args)),
-    })
+    const build = (tag: string, built?: string) =>
+      buildImages({
+        packages: {
+          'netq-agent': packageFile('netq-agent', built),
+          'netq-ts': packageFile('netq-ts', built),
+        },
+        tags: [tag],
+        baseImage: 'localhost/lab-base',
+        extraPackages: [],
+        runBuild: (args) => expectSuccess(first!.docker('build', '--network=none', ...args)),
+      })
+    await build('latest')
+    if (this.release) await build('previous', this.release.packages)
     await Promise.all(others.map((engine) => engine.start(first)))
   }
 

@@ -12,6 +12,7 @@ import { expectHealthy, expectTable } from './ha-guide.ts'
 import { Load } from './load.ts'
 import { installOn, readLoggedErrors } from './machines.ts'
 import { until } from './until.ts'
+import type { NetqRunner } from './upgrade.ts'
 
 export const SERVERS = ['ts01', 'ts02', 'ts03']
 const HOSTS = [
@@ -72,9 +73,22 @@ export class MachineCluster {
       await this.run(name, `netq config ts add server ${SERVER_ADDRESSES.join(' ')}`)
     await this.run('switch', `netq config add server ${SERVER_ADDRESSES.join(' ')}`)
     await this.run('switch', 'netq config restart agent')
+    // Earlier releases accept every host.
+    if (this.packages === undefined) await this.acceptHost('switch')
     await this.waitForOutput('switch', 'netq show agents', /^switch +Fresh /m)
     this.load.start()
     await this.waitUntilHealthy()
+  }
+
+  /** Waits until a host reports, and lets it query. */
+  async acceptHost(hostname: string): Promise<void> {
+    await this.waitForOutput('ts01', `netq ${hostname} show agents`, new RegExp(`^${hostname} +Fresh `, 'm'))
+    await this.run('ts01', `netq accept agent ${hostname} yes`)
+  }
+
+  /** Returns a function that runs `netq` commands on a machine. */
+  netqOn(name: string): NetqRunner {
+    return (command) => this.run(name, `netq ${command}`)
   }
 
   async remove(): Promise<void> {

@@ -1,21 +1,25 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { buildCommit } from '../../../lab/cluster/commit-build.ts'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
 import { readServiceSecrets } from '../../../src/base/config/secrets.ts'
+import { PinnedPool } from '../../../src/base/http/client/pinned-pool.ts'
+import { sendRequest } from '../../../src/base/http/client/request.ts'
 import { listDirectory } from '../../../src/base/platform/files.ts'
 import { BUNDLE_DIR } from '../../../src/base/platform/install-location.ts'
+import { QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-api.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { connectAsReader } from '../../../src/store/client/local-connection.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { FakeNodes } from '../../support/fake-nodes.ts'
+import type { FakeNodes } from '../../support/fake-nodes.ts'
 import { Load } from '../../support/load.ts'
 import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { LAST_RELEASE } from '../../support/release.ts'
 import { until } from '../../support/until.ts'
+import { hardenLastRelease } from '../../support/upgrade.ts'
 
 // Real servers and agents of the last release. test/machines/rolling-upgrade.test.ts upgrades its packages.
 
@@ -88,6 +92,17 @@ async function upgrade(name: string): Promise<void> {
   await install(name, BUNDLE_DIR).start()
 }
 
+/** Runs the upgrade check as the packages do: from the standard input, beside the installed CLI. */
+function runUpgradeCheck(name: string) {
+  const bin = join(cluster.folder, 'bin')
+  mkdirSync(bin, { recursive: true })
+  const cli = `#!/bin/sh\nexec ${process.execPath} ${release.program} "$@"\n`
+  writeFileSync(join(bin, 'netq'), cli, { mode: 0o755 })
+  const script = `${process.execPath} --input-type=module <${BUNDLE_DIR}/netq-upgrade-check.js`
+  const environment = { PATH: `${bin}:${process.env.PATH}`, NETQ_ROOT: cluster.getServer(name).paths.root }
+  return spawnCommand(['sh', '-c', script], environment).done
+}
+
 async function makeMaster(name: string): Promise<void> {
   const master = await cluster.master()
   const { address } = cluster.getServer(name)
@@ -95,6 +110,17 @@ async function makeMaster(name: string): Promise<void> {
   if (master.name !== name) await run(master.name, `config ts add server ${order.join(' ')}`)
   await waitUntilInOrder()
   expect((await cluster.master()).name).toBe(name)
+}
+
+/** Resolves to the HTTP status. */
+async function queryAnonymously(): Promise<number | undefined> {
+  const pool = new PinnedPool({ connectMs: 5000, maxKeepAliveSockets: 0 })
+  const destination = pool.getDestination(cluster.addresses[0]!, QUERY_HTTPS_PORT, () => {})
+  const response = await sendRequest(destination, {
+    path: '/v1/show',
+    json: { question: 'agents', args: {} },
+  })
+  return response.resume().statusCode
 }
 
 const listPages = (cable: number) =>
@@ -120,7 +146,9 @@ beforeAll(async () => {
   cluster = new TestCluster()
   for (const name of NAMES) install(name, release.programs)
   await Promise.all([receiver.start(), cluster.form()])
-  nodes = await FakeNodes.start(cluster, CABLE_COUNT, 2)
+  // The agents are upgraded after the servers.
+  const lastRelease = await import(join(release.checkout, 'test/support/fake-nodes.ts'))
+  nodes = await lastRelease.FakeNodes.start(cluster, CABLE_COUNT, 2)
   const folder = join(cluster.folder, 'load')
   load = new Load({ kind: 'agent', count: 1, servers: cluster.addresses, folder, checkout: release.checkout })
   load.start()
@@ -145,6 +173,20 @@ afterAll(async () => {
   await Promise.all([load?.stop(), nodes?.stop()])
   await cluster?.end()
   await receiver.stop()
+})
+
+test('the upgrade check names the peers and an anonymous reader, and passes after hardening', async () => {
+  await run('ts01', 'set read-access open')
+  await until('an anonymous query is answered', async () => (await queryAnonymously()) === 200)
+  const { out, err, status } = await runUpgradeCheck('ts02')
+  expect([status, err]).toEqual([1, ''])
+  expect(out.match(/\S+(?= runs 0\.5\.0, and is not hardened)/g)).toEqual(
+    ['ts01', 'ts03'].map((name) => cluster.getServer(name).address),
+  )
+  expect(out).toMatch(/^Clients that query without credentials: 127\./m)
+  await hardenLastRelease((line) => run('ts01', line))
+  expect(await runUpgradeCheck('ts02')).toEqual({ out: '', err: '', status: 0 })
+  await load.waitForWrites()
 })
 
 test('with one upgraded replica, the cluster survives the loss of its master', async () => {
