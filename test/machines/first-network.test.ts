@@ -221,6 +221,9 @@ function defineTests() {
       expect(await expectSuccess(paste(name))).toMatch(/is installed\..*: Fresh/s)
       expect(await run(name, 'systemctl show -P MainPID netq-agent')).toBe(pid)
       expect(await run(name, 'sudo journalctl --quiet --no-pager')).not.toContain('enrol_')
+      const grant = 'sudo adduser cumulus netq-reader'
+      expect((await type(name, 'netq show agents')).err).toContain(grant)
+      await run(name, grant)
       expect(await run(name, `netq ${name} show agents`)).toContain('Fresh')
     }
   })
