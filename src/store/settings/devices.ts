@@ -5,13 +5,17 @@ import { type Profiles, storedProfileSchema } from '../../settings/devices/profi
 import type { Device } from '../../settings/devices/schema.ts'
 import { hasLostSecret } from '../../settings/framework/lost-secret.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { readControlHash } from '../migrations/read.ts'
 import { decryptText, type SecretStoreHandle } from '../secrets/records.ts'
 
 const parseRecords = <T extends { readonly name: string }>(texts: readonly string[]): T[] =>
   texts.map((text) => JSON.parse(text) as T).sort((a, b) => naturalCompare(a.name, b.name))
 
-export const readDevices = async ({ redis, keys }: StoreHandle): Promise<Device[]> =>
-  parseRecords(await redis.hvals(keys.devices))
+const readDeviceTexts = async (store: StoreHandle): Promise<string[]> =>
+  Object.values(await readControlHash(store, 'devices'))
+
+export const readDevices = async (store: StoreHandle): Promise<Device[]> =>
+  parseRecords(await readDeviceTexts(store))
 
 /** Leaves the secrets encrypted. */
 export const readCredentials = async ({ redis, keys }: StoreHandle): Promise<Credential[]> =>
@@ -22,17 +26,14 @@ export const readCredentials = async ({ redis, keys }: StoreHandle): Promise<Cre
  * could get one that is not meant for it, and the reverse too. The poller's user may not use MULTI.
  * It decrypts the secrets, so the code that answers queries must not call it.
  */
-export async function readDeviceAndCredentialTexts({
-  redis,
-  keys,
-  readKey,
-}: SecretStoreHandle): Promise<{ devices: string[]; credentials: string[] }> {
+export async function readDeviceAndCredentialTexts(
+  store: SecretStoreHandle,
+): Promise<{ devices: string[]; credentials: string[] }> {
+  const { redis, keys, readKey } = store
   for (;;) {
-    const [earlier, devices, credentials] = await Promise.all([
-      redis.hvals(keys.credentials),
-      redis.hvals(keys.devices),
-      redis.hvals(keys.credentials),
-    ])
+    const earlier = await redis.hvals(keys.credentials)
+    const devices = await readDeviceTexts(store)
+    const credentials = await redis.hvals(keys.credentials)
     if (earlier.sort().join() === credentials.sort().join())
       return { devices, credentials: credentials.map((text) => decryptText(readKey, 'credentials', text)) }
   }

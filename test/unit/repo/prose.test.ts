@@ -95,7 +95,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cluster/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/access/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
-  'src/settings/framework/server/unresolved-secrets.ts': { why: 'formats of secrets', literals: ['*'] },
   'src/settings/notifier/field-schemas.ts': { why: 'PEM', literals: ['PRIVATE KEY-----'] },
   'src/notifier/channels/smtp-errors.ts': { why: 'SMTP commands and replies', literals: ['*'] },
   'src/cluster/backup/files.ts': {

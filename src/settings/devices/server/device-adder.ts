@@ -191,7 +191,7 @@ export class DeviceAdder {
     return `${credential === undefined ? 'no credential is given' : 'no credential has that name'}. ${advice}`
   }
 
-  /** Reads the fingerprint of the jump host if it has no pin, or else the device's. That peer gets no login. */
+  /** Reads the fingerprint of the jump host if it has no pin, or else the device's, without a login. */
   identify(planned: PlannedDevice): Promise<IdentifyOutcome> {
     return this.callPoller(planned, true) as Promise<IdentifyOutcome>
   }

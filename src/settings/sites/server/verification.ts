@@ -23,7 +23,7 @@ export const createSiteError = (problem: string) => new ApiError(apiErrors.creat
 
 /**
  * Reads the identity of each server, and sends nothing to any. A server that is pinned may be down.
- * @param prefixes the fingerprints that the operator accepts; without them, the caller must confirm a new server
+ * @param prefixes the fingerprints that the operator gave; without them, the caller confirms new servers
  */
 export async function pinServers(
   addresses: readonly string[],

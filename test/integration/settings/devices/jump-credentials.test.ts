@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { findJumpCredential, listDisclosedDevices } from '../../../../src/settings/devices/jump-credential.ts'
 import { planConfiguration } from '../../../../src/settings/framework/server/plan.ts'
 import { readStoredConfiguration } from '../../../../src/settings/framework/server/stored-configuration.ts'
+import { STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
 import { jumpCredentialMigration } from '../../../../src/store/migrations/jump-credentials.ts'
 import { readDevices, readDevicesWithCredentials } from '../../../../src/store/settings/devices.ts'
 import { type FakePoller, startFakePoller } from '../../../support/fake-poller.ts'
@@ -88,6 +89,15 @@ test('the poller shares only a key, whatever is stored', async () => {
   const { devices, credentials } = await readDevicesWithCredentials(store.handle)
   const find = (name: string) => credentials.find((one) => one.name === name)
   expect(devices.map((device) => findJumpCredential(device, find)?.name)).toEqual([undefined, 'keyed'])
+})
+
+test('a device of 0.5.0 keeps its login until the store is migrated', async () => {
+  await storeWithoutJumpCredential()
+  const { redis, keys } = store.handle
+  await redis.hset(keys.cluster, 'format', '1')
+  onTestFinished(async () => void (await redis.hset(keys.cluster, 'format', STORE_FORMAT_VERSION)))
+  const { devices } = await readDevicesWithCredentials(store.handle)
+  expect(devices.map((device) => device.jumpCredential)).toEqual(['fabric', undefined])
 })
 
 test('a migrated device keeps working, and is reported until its jump host has another credential', async () => {
