@@ -249,7 +249,16 @@ test('the migrated cluster has its settings, enrolls a host by token, and surviv
   await run('ts01', 'add snapshot after')
   await makeMaster('ts01')
   const { node } = cluster
-  await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses, 'token', enrollmentToken)
+  await cluster.netq(
+    undefined,
+    'config',
+    'add',
+    'server',
+    ...cluster.addresses,
+    'token',
+    enrollmentToken,
+    'yes',
+  )
   startOneLinkNode(cluster, 'leaf99', node.root, 'swp1')
   await waitForOutput('ts01', 'show agents', /^leaf99 +Fresh/m)
   await expectToSurviveLossOf('ts01')
