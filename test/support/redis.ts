@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
@@ -131,6 +131,11 @@ export async function startStore({ grantsLogins = true } = {}) {
       /** Kills Redis. `start` runs a new one and returns an admin connection. */
       end: () => endChild(child),
       start: () => {
+        // As netq-redis.service does, so that Redis replays its whole append-only file.
+        writeFileSync(
+          config,
+          readFileSync(config, 'utf8').replace(/^user default .*/m, 'user default off ~* &* +@all'),
+        )
         child = run()
         return answers()
       },

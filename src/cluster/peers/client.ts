@@ -1,6 +1,8 @@
+import { X509Certificate } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { TLSSocket } from 'node:tls'
 import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
 import { type Destination, readResponseBody, sendRequest } from '../../base/http/client/request.ts'
 import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
@@ -100,6 +102,8 @@ export class PeerClient {
   private readonly address: string
   private readonly state: ClusterState
   private readonly pool: PinnedPool
+  /** What each peer has last presented, if it matched the pin. A peer that rejects requests presents it too. */
+  readonly certificates = new Map<string, X509Certificate>()
   private readonly candidates: ProposedServerSource
   private readonly onLost: () => void
   /** The last result for each peer that did not respond. */
@@ -337,8 +341,11 @@ export class PeerClient {
   }
 
   private getDestination(ip: string, verify?: PeerRequest['verify']): Destination {
-    const verifyPin = (fingerprint: string | undefined) =>
+    const verifyPin = (fingerprint: string | undefined, socket: TLSSocket) => {
       verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)
+      if (this.certificates.get(ip)?.fingerprint256 !== fingerprint)
+        this.certificates.set(ip, new X509Certificate(socket.getPeerCertificate().raw))
+    }
     return this.pool.getDestination(ip, PEER_PORT, verify ?? verifyPin)
   }
 

@@ -1,10 +1,9 @@
-import { hash, randomUUID } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { agentLoginRoute, deriveAgentLogin } from '../../../src/access/definitions/agent-login.ts'
-import { deriveReadCredential } from '../../../src/access/definitions/read-access.ts'
+import { deriveAgentLogin } from '../../../src/access/definitions/agent-login.ts'
 import { writeNewAgentSecret } from '../../../src/base/config/agent-secret-file.ts'
 import { derivePollerPassword, readSecrets } from '../../../src/base/config/secrets.ts'
 import { replaceFile } from '../../../src/base/platform/files.ts'
@@ -17,7 +16,6 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { HostnameConflictError, IngestSession } from '../../../src/store/ingest/session.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { connect } from '../../support/connection.ts'
 import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { fetchRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
@@ -273,8 +271,7 @@ test('a replaced server can neither read nor write, with its whole disk and an o
   await fresh.ensureNetqd()
   for (const server of members) {
     await expect.poll(() => query(readNodeCredentials(resolvePaths(disk)).headers, server)).toBe(401)
-    const identity = `load1 ${deriveReadCredential(victimDigest, 'load1')}`
-    expect(await query({ 'netq-node': identity }, server)).toBe(401)
+    expect(await query({ 'netq-node': 'load1', 'netq-node-key': victimDigest }, server)).toBe(401)
   }
   await cluster.load()
   expect((await cluster.netq('ts02', 'show', 'audit')).out).toContain('agent revocation')

@@ -187,7 +187,6 @@ describe('the setup', () => {
   const fresh = { status: 'Fresh' }
   const done = {
     configuration: { channels: [{ name: 'chat' }], settings: { probes: 'on', 'flow-learning': 'on' } },
-    findings: [],
     agents: [fresh, fresh, fresh, fresh],
     cluster: { formed: true, state: 'in order', servers: [{}, {}, {}] },
   }
@@ -197,17 +196,13 @@ describe('the setup', () => {
       .join(' ')
 
   it('marks what is done', () => {
-    expect(listStates({})).toBe('done done done done done done')
+    expect(listStates({})).toBe('done done done done done')
     const cluster = { formed: false, state: 'in order', servers: [{}] }
-    expect(listStates({ configuration: {}, findings: ['open-enrollment'], agents: [fresh], cluster })).toBe(
-      'open open open open open open',
-    )
+    expect(listStates({ configuration: {}, agents: [fresh], cluster })).toBe('open open open open open')
   })
 
   it('marks nothing that is unknown or broken as done', () => {
-    expect(listStates({ findings: undefined, agents: undefined, cluster: undefined })).toBe(
-      'unknown unknown done done done unknown',
-    )
+    expect(listStates({ agents: undefined, cluster: undefined })).toBe('unknown done done done unknown')
     const agents = [...done.agents, { status: 'Rotten' }]
     expect(listStates({ agents, cluster: { ...done.cluster, state: 'degraded' } })).toBe(
       'done impaired done done done impaired',

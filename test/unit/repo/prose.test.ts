@@ -117,7 +117,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       'incorrect header check',
     ],
   },
-  'src/cluster/control/act/redis-tls.ts': {
+  'src/cluster/control/act/peer-ca-bundle.ts': {
     why: 'PEM',
     literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
   },
@@ -139,10 +139,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/', '/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
   },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
-  'src/store/client/admin-connection.ts': {
-    why: "Redis' configuration",
-    literals: ['/^port 0$/m'],
-  },
   'src/store/client/connection.ts': {
     why: 'Node and ioredis',
     literals: [

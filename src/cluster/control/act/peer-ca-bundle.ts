@@ -2,11 +2,13 @@ import { X509Certificate } from 'node:crypto'
 import { attempt } from '../../../base/attempt.ts'
 import { readRedisAccount } from '../../../base/platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../base/platform/files.ts'
-import { collectReports } from '../decide/cluster-facts.ts'
+import type { PeerClient } from '../../peers/client.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ActionDeps } from './deps.ts'
 
-type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'>
+type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'> & {
+  readonly peers: Pick<PeerClient, 'certificates'> | undefined
+}
 
 /** Bounds the cache, because a rogue peer could present a new certificate every time. */
 const MAX_CACHED_FINGERPRINTS = 16
@@ -26,19 +28,18 @@ export class PeerCaBundle {
 
   /** Rewrites the file if necessary. @returns whether it changed */
   update(view: ControlDecisionInput): boolean {
-    const { paths, state, log } = this.deps
+    const { paths, state, peers, log } = this.deps
     const { peerCaBundle } = paths
     const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
     const localPem = view.mine.certificate
     if (localPem === undefined) return false
-    const reported = [...collectReports(view).values()].flatMap(({ ip, certificate }) =>
-      ip !== view.self && certificate !== undefined && this.getFingerprint(certificate) === state.pin(ip)
-        ? [certificate]
-        : [],
-    )
+    const presented = [...view.peers.keys()].flatMap((ip) => {
+      const certificate = peers?.certificates.get(ip)
+      return certificate && certificate.fingerprint256 === state.pin(ip) ? [certificate.toString()] : []
+    })
     const pins = (view.mine.desired?.order ?? []).map((ip) => state.pin(ip))
     const retained = splitPems(previous).filter((pem) => pins.includes(this.getFingerprint(pem)))
-    const pems = new Set([localPem, ...reported, ...retained].map((pem) => `${pem.trim()}\n`))
+    const pems = new Set([localPem, ...presented, ...retained].map((pem) => `${pem.trim()}\n`))
     const text = [...pems].sort().join('')
     if (text !== previous) {
       quarantineIfDirectory(peerCaBundle, log.warning)

@@ -16,15 +16,6 @@ import { A, asMaster, B, C, member } from '../../../support/server/model/reports
 /** Each value has the codes of its results. */
 const CASES = [
   {
-    name: 'clear-text',
-    usage: 'set clear-text (allowed|refused)',
-    invalid: 'bad-clear-text',
-    values: {
-      refused: ['clear-text-refused', 'look-at-clear-text'],
-      allowed: ['clear-text-allowed', 'look-at-clear-text'],
-    },
-  },
-  {
     name: 'read-access',
     usage: 'set read-access (enrolled|token)',
     invalid: 'bad-read-access',

@@ -77,5 +77,5 @@ test('ignores the keyring of a cluster that the server left while it was downgra
   const key = 'ef'.repeat(32)
   writeFileSync(paths.secrets, `{"key":"${key}"}\n`)
   expect(open().secrets.key).toBe(key)
-  expect(warnings).toEqual([])
+  expect(warnings).toEqual([expect.stringContaining(`${paths.secretsKey} did not have this cluster's key`)])
 })
