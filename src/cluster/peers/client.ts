@@ -341,10 +341,10 @@ export class PeerClient {
   }
 
   private getDestination(ip: string, verify?: PeerRequest['verify']): Destination {
-    const verifyPin = (fingerprint: string | undefined, socket: TLSSocket) => {
+    const verifyPin = (fingerprint: string | undefined, socket: Socket) => {
       verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)
       if (this.certificates.get(ip)?.fingerprint256 !== fingerprint)
-        this.certificates.set(ip, new X509Certificate(socket.getPeerCertificate().raw))
+        this.certificates.set(ip, new X509Certificate((socket as TLSSocket).getPeerCertificate().raw))
     }
     return this.pool.getDestination(ip, PEER_PORT, verify ?? verifyPin)
   }

@@ -205,7 +205,7 @@ describe('the setup', () => {
     expect(listStates({ agents: undefined, cluster: undefined })).toBe('unknown done done done unknown')
     const agents = [...done.agents, { status: 'Rotten' }]
     expect(listStates({ agents, cluster: { ...done.cluster, state: 'degraded' } })).toBe(
-      'done impaired done done done impaired',
+      'impaired done done done impaired',
     )
   })
 })
