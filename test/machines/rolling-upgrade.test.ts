@@ -212,7 +212,7 @@ function defineTests(): void {
 
   it("restarts the master's Redis after a step-down, and the upgraded node rotates its secret", async () => {
     await cluster.run(await cluster.findMaster(), 'netq config ts step-down')
-    await cluster.waitUntilHealthy()
+    await cluster.waitForOutput('ts01', 'netq config ts check', /^in order/)
     expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
     await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
     await cluster.waitForOutput('switch', 'netq switch show agents', /^switch +Fresh/m)
