@@ -8,6 +8,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
 import { readSecrets } from '../../src/base/config/secrets.ts'
+import { requireSecretsKey } from '../../src/base/config/secrets-key.ts'
 import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { skip } from '../setup/skip.ts'
 import { expectSuccess } from '../support/containers.ts'
@@ -56,13 +57,15 @@ const waitUntilFresh = (hostname: string) =>
     .poll(() => run('ts01', `netq ${hostname} show agents; true`))
     .toMatch(new RegExp(`^${hostname} +Fresh `, 'm'))
 
-/** Lists the cluster's key and passwords, the agents' secrets, and those of the channel and the credential. */
+/** Lists the cluster's keys and passwords, the agents' secrets, and those of the channel and the credential. */
 function listSecrets(): string[] {
-  const { key, reader, notifier, replica, sentinel } = readSecrets(resolvePaths(on('ts01').root))!
+  const paths = resolvePaths(on('ts01').root)
+  const { key, reader, notifier, replica, sentinel } = readSecrets(paths)!
+  const ofCluster = [key, requireSecretsKey(paths), reader, notifier, replica, sentinel]
   const ofAgents = ['ts01', 'ts02', ...NODES].map(
-    (name) => /\w{32,}/.exec(readFileSync(resolvePaths(on(name).root).agentSecret, 'utf8'))![0],
+    (name) => readFileSync(resolvePaths(on(name).root).agentSecret, 'utf8').trim(),
   )
-  return [key, reader, notifier, replica, sentinel, ...ofAgents, SECRET, CREDENTIAL.community]
+  return [...ofCluster, ...ofAgents, SECRET, CREDENTIAL.community]
 }
 
 /** Also finds a text that is split in two, as between two packets. */
