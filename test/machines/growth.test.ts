@@ -98,8 +98,8 @@ function defineTests() {
 
   saveLogsOnFailure(() => set.machines)
 
-  it('one hardened server monitors a cable, and goes by its address', async () => {
-    const output = await run('ts01', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' harden yes`)
+  it('one server monitors a cable, and goes by its address', async () => {
+    const output = await run('ts01', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' yes`)
     await Promise.all(['leaf01', 'leaf02'].map((name) => expectSuccess(paste(name, findNodeLine(output)))))
     const pid = set.getMachine('leaf02').root.split('/')[2]
     runIp('leaf01', `link add swp1 type veth peer name swp1 netns ${pid}`)
@@ -162,7 +162,7 @@ function defineTests() {
     expect(messages.filter((message) => message.includes('ts03'))).toEqual([])
   })
 
-  it('a replica of the hardened cluster resolves that page while the notifier of the master is stopped', async () => {
+  it('a replica resolves that page while the notifier of the master is stopped', async () => {
     const { out } = await type('ts02', 'netq config ts show server')
     const master = HOSTS.find(({ address }) => address === /^(\S+) +master /m.exec(out)![1])!
     await run(master.name, 'sudo systemctl stop netq-notifier')

@@ -57,13 +57,13 @@ const waitUntilFresh = (hostname: string) =>
     .poll(() => run('ts01', `netq ${hostname} show agents; true`))
     .toMatch(new RegExp(`^${hostname} +Fresh `, 'm'))
 
-/** Lists the cluster's keys and passwords, the agents' secrets, and those of the channel and the credential. */
+/** Lists the secrets of the cluster, the agents, the channel and the credential. */
 function listSecrets(): string[] {
   const paths = resolvePaths(on('ts01').root)
   const { key, reader, notifier, replica, sentinel } = readSecrets(paths)!
   const ofCluster = [key, requireSecretsKey(paths), reader, notifier, replica, sentinel]
-  const ofAgents = ['ts01', 'ts02', ...NODES].map(
-    (name) => readFileSync(resolvePaths(on(name).root).agentSecret, 'utf8').trim(),
+  const ofAgents = ['ts01', 'ts02', ...NODES].map((name) =>
+    readFileSync(resolvePaths(on(name).root).agentSecret, 'utf8').trim(),
   )
   return [...ofCluster, ...ofAgents, SECRET, CREDENTIAL.community]
 }
