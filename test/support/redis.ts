@@ -27,7 +27,7 @@ import { freshAddresses } from './addresses.ts'
 import { connect } from './connection.ts'
 import { until } from './until.ts'
 
-const LOGIN_POLL_INTERVAL_MS = 50
+const LOGIN_POLL_INTERVAL_MS = 100
 
 /**
  * Starts a real Redis with the ACL users and Lua library of a standalone telemetry server.
@@ -99,8 +99,11 @@ export async function startStore({ grantsLogins = true } = {}) {
     const serveUnlessBusy = async () => {
       if (isServing) return
       isServing = true
-      // Tests stop and pause Redis.
-      await serveLogins().catch(() => {})
+      try {
+        if (await (await openAdmin()).call('FCALL', 'netq_grant_logins', 0)) await synchronizer.poll()
+      } catch {
+        // Tests stop and pause Redis.
+      }
       isServing = false
     }
     if (grantsLogins) timer = setInterval(serveUnlessBusy, LOGIN_POLL_INTERVAL_MS)

@@ -60,7 +60,7 @@ export function announceLogin(): void {
 }
 
 export function startLogout(): void {
-  // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API is asynchronous, and older browsers lack it
+  // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API is asynchronous
   document.cookie = `${LOGOUT_COOKIE}=1; Path=/; Secure; SameSite=Strict`
   broadcast('logout')
 }

@@ -23,7 +23,9 @@ interface AclSynchronizerDeps {
   secrets(): ClusterSecrets
 }
 
-/** Lists a user's passwords and read-only keys. Redis keeps its users through an upgrade, which may add keys. */
+/**
+ * Lists a user's passwords and read-only keys. Redis keeps its users through an upgrade, which may add keys.
+ */
 const identifyUser = (rules: readonly string[]) =>
   rules
     .filter((rule) => /^(#|%R~)/.test(rule))

@@ -7,8 +7,8 @@ const POLL_INTERVAL_MS = 250
 const BUSY_POLL_INTERVAL_MS = 50
 
 /**
- * Decides the requests for a login that wait in the master's Redis (store/lua/login-requests.lua). Returns the
- * delay until the next call, in milliseconds.
+ * Decides the requests for a login that wait in the master's Redis (store/lua/login-requests.lua). Returns
+ * the delay until the next call, in milliseconds.
  */
 export async function grantLogins(
   redis: RedisReport | undefined,

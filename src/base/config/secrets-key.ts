@@ -1,11 +1,11 @@
 /** The file with the key that encrypts the secrets in the store. Only cts-auth writes it. */
 
-import { lstatSync, renameSync } from 'node:fs'
+import { lstatSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { attempt } from '../attempt.ts'
 import { readServiceAccount } from '../platform/accounts.ts'
 import { ensureOwnedDirectory, formatServiceCommand } from '../platform/daemon/container.ts'
-import { listDirectory, readIfRegularFile, replaceFile } from '../platform/files.ts'
+import { listDirectory, quarantineFile, readIfRegularFile, replaceFile } from '../platform/files.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 
 type KeyPaths = Pick<InstallPaths, 'secretsKey'>
@@ -66,8 +66,7 @@ export function repairSecretsKey(paths: InstallPaths, key: string, warn: (messag
   const uid = readServiceAccount(paths)?.uid
   if (isSameKey && (stats.mode & 0o777) === FILE_MODE && stats.uid === (uid ?? stats.uid)) return
   if (stats && !isSameKey) {
-    const asidePath = `${path}.${new Date().toISOString().replace(/[-:.]/g, '')}`
-    renameSync(path, asidePath)
+    const asidePath = quarantineFile(path)
     warn(`${path} did not have this cluster's key, and was moved to ${asidePath}, where a restore finds it`)
   }
   writeSecretsKey(paths, key)

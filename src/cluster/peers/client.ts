@@ -102,7 +102,9 @@ export class PeerClient {
   private readonly address: string
   private readonly state: ClusterState
   private readonly pool: PinnedPool
-  /** What each peer has last presented, if it matched the pin. A peer that rejects requests presents it too. */
+  /**
+   * What each peer has last presented, if it matched the pin. A peer that rejects requests presents it too.
+   */
   readonly certificates = new Map<string, X509Certificate>()
   private readonly candidates: ProposedServerSource
   private readonly onLost: () => void

@@ -159,7 +159,8 @@ local function check_ownership(host, identity, previous, owner, now)
   elseif has_name then
     return nil
   elseif not owner and (not previous.id or previous.id == identity.id) then
-    -- Every copy of the store has the ID of a host without an owner, so the enrollment mode applies to it too.
+    -- Every copy of the store has the ID of a host without an owner, so the enrollment mode applies to it
+    -- too.
     return check_enrollment(host, identity.token)
   elseif not is_default_hostname(host) or not call('HGET', UNACCEPTED, host) or owner and #owner < 40 then
     return host .. ' belongs to another agent'

@@ -2,8 +2,8 @@
 
 -- netq_accept host digest
 -- Accepts the agent whose secret has this SHA-1 (at least its first 16 digits) for a hostname, whether it
--- reports under that name, is pending or connects later. Another writer loses its session, and batch numbering
--- continues. Returns OK, or CHANGED if the host is a polled device.
+-- reports under that name, is pending or connects later. Another writer loses its session, and batch
+-- numbering continues. Returns OK, or CHANGED if the host is a polled device.
 local function accept(_, args)
   local host, digest = args[1], args[2]
   local key, owner, entry = agent_key(host), call('HGET', OWNERS, host), read_pending(host)

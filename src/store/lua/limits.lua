@@ -157,7 +157,8 @@ function find_exceeded_limit(writer, batch, bytes)
     to_measure[writer.host] = true
     if usage.size + bytes > quotas.bytes then return 'bytes', quotas.bytes, RETRY_MS end
   end
-  -- Above their shared quota only the large hosts wait, so that one does not stop the rest. At twice that, all do.
+  -- Above their shared quota only the large hosts wait, so that one does not stop the rest. At twice that,
+  -- all do.
   if quotas.shared and unaccepted.size + bytes > quotas.shared then
     to_measure[writer.host] = true
     if (usage.size + bytes) * unaccepted.count > quotas.shared or unaccepted.size > 2 * quotas.shared then

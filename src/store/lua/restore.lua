@@ -108,8 +108,9 @@ local function read_claims()
   return claims
 end
 
--- Puts the claims from before the restore over the restored ones. An unaccepted host yields to an accepted one
--- of the backup, as on a rebuilt cluster that agents have reached first, unless that one was revoked since.
+-- Puts the claims from before the restore over the restored ones. An unaccepted host yields to an accepted
+-- one of the backup, as on a rebuilt cluster that agents have reached first, unless that one was revoked
+-- since.
 local function merge_claims(claims)
   local revoked = {}
   for _, digest in ipairs(call('HVALS', REVOKED)) do revoked[digest] = true end

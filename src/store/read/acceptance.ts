@@ -5,12 +5,14 @@ import { readLogin } from '../settings/logins.ts'
 
 const DIGEST_PATTERN = /^[\da-f]{40}$/
 
-/** Maps each unaccepted host to the SHA-1 of its agent's secret, or to undefined while no agent has the name. */
+/**
+ * Maps each unaccepted host to the SHA-1 of its agent's secret, or to undefined while no agent has the name.
+ */
 export async function readUnacceptedHosts({
   redis,
   keys,
 }: StoreHandle): Promise<Map<string, string | undefined>> {
-  const hosts = await redis.hkeys(keys.unaccepted)
+  const hosts = Object.keys(await redis.hgetall(keys.unaccepted))
   const owners = hosts.length > 0 ? await redis.hmget(keys.owners, ...hosts) : []
   return new Map(hosts.map((host, i) => [host, DIGEST_PATTERN.exec(owners[i] ?? '')?.[0]]))
 }

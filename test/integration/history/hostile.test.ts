@@ -42,7 +42,7 @@ async function connectWithoutTimeout(login?: { username: string; password: strin
 }
 
 async function registerAgent(host: string) {
-  const network = await connectWithoutTimeout()
+  const network = await store.as()
   await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now(), AGENT_SECRET)
   let seq = 0
   return async (...lines: string[]) => {

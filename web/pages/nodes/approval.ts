@@ -2,8 +2,8 @@ import type { AdminAction } from '../../../src/console/definitions/console-api.t
 import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
 
 /**
- * Returns the action that approves a node's request, or else accepts an unaccepted node. The command names the
- * fingerprint that was shown, so that another agent cannot claim the hostname before the confirmation.
+ * Returns the action that approves a node's request, or else accepts an unaccepted node. The command names
+ * the fingerprint that was shown, so that another agent cannot claim the hostname before the confirmation.
  */
 export function createApproveAction({
   hostname,

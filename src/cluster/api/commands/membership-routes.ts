@@ -174,7 +174,9 @@ async function findRefusalBeforeSaving(
   return findListRefusal(order, mine, [mine, ...peers])
 }
 
-/** Probes the servers as `self`. A standalone server has no client for that address until it has restarted. */
+/**
+ * Probes the servers as `self`. A standalone server has no client for that address until it has restarted.
+ */
 async function probeAs(
   { address, peers, paths, state }: MembershipDeps,
   self: string,

@@ -50,7 +50,9 @@ interface Candidate {
   readonly hostname: string
   readonly digest: string
   readonly address?: string
-  /** `reporting`: an unaccepted host. `replacing`: it claims a known name. `expected`: it has not asked yet. */
+  /**
+   * `reporting`: an unaccepted host. `replacing`: it claims a known name. `expected`: it has not asked yet.
+   */
   readonly kind: 'reporting' | 'replacing' | 'new' | 'expected'
 }
 

@@ -133,7 +133,7 @@ test("passes each member request to its handler, with the caller's address", asy
     await client.trust(a, c, serverIdentity.fingerprint)
     expect(await client.writeSetting(a, 'named', edit)).toEqual({ outcome: 'TAKEN' })
     expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
-    const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
+    const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: 'a'.repeat(16) }] } as const
     await client.writeSetting(a, 'limit', { name: 'rows', amount: 5 })
     expect(await client.writeSetting(a, 'enrollment', accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
     await client.writeSetting(a, 'scalar', { name: 'passive-loss', value: 'off' })

@@ -53,6 +53,7 @@ test('confirms during an ordinary rewrite, whose increment is already in the man
 test('confirms on a replica only once its files would load the data', async () => {
   await expect(flush(replica, 20)).rejects.toThrow('Redis has not received the data')
   await slowRewrites(replica)
+  await replica.admin.config('SET', 'tls-ca-cert-file', master.paths.peerCaBundle)
   await replica.admin.call('REPLICAOF', master.address!, 6379)
   await until(
     'the replica has synced',

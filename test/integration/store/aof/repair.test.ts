@@ -7,7 +7,6 @@ import type { Redis } from 'ioredis'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { endChild } from '../../../../lab/util/child.ts'
 import { repairAof, stripAofHoles } from '../../../../src/store/aof/repair.ts'
-import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 import { until } from '../../../support/until.ts'
@@ -54,7 +53,7 @@ describe('stripAofHoles', () => {
 class SmallDiskRedis {
   readonly directory = mkdtempSync(join(tmpdir(), 'small-'))
   readonly filler = join(this.directory, 'filler')
-  private readonly address = freshAddresses()[0]
+  private readonly socket = join(this.directory, 'sock')
   private child: ChildProcess | undefined
 
   constructor() {
@@ -70,7 +69,14 @@ class SmallDiskRedis {
   start(): void {
     const data = join(this.directory, 'data')
     mkdirSync(data, { recursive: true })
-    const settings = { bind: this.address, dir: data, save: '', appendonly: 'yes', appendfsync: 'everysec' }
+    const settings = {
+      port: '0',
+      unixsocket: this.socket,
+      dir: data,
+      save: '',
+      appendonly: 'yes',
+      appendfsync: 'everysec',
+    }
     const words = Object.entries({ ...settings, logfile: join(this.directory, 'log') })
     this.child = spawn(
       'redis-server',
@@ -84,7 +90,7 @@ class SmallDiskRedis {
   async redis(): Promise<Redis> {
     let redis: Redis | undefined
     await until('Redis responds', async () => {
-      redis = await connect({ host: this.address, port: 6379 })
+      redis = await connect({ path: this.socket })
       return true
     })
     onTestFinished(() => redis!.disconnect())
