@@ -12,6 +12,7 @@ let cluster: TestCluster
 let rsyslog: TestRsyslog
 beforeAll(async () => {
   cluster = new TestCluster()
+  for (const server of cluster.servers) server.extras = ['netq-notifier']
   rsyslog = new TestRsyslog()
   await Promise.all([cluster.form(), rsyslog.start()])
 })

@@ -134,6 +134,8 @@ describe('on a standalone server', () => {
   })
 
   test('does not overwrite a backup from the same second', async () => {
+    // These are more than the 12 newest, which alone would be kept.
+    config('netq-backup: {keep: 48}\n')
     const [first] = listBackups(server.paths)
     const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => formatBackupName('master', Date.now() + s * 1000))
     for (const name of taken) copyFileSync(first!.path, join(server.paths.backup, name))
@@ -143,6 +145,7 @@ describe('on a standalone server', () => {
     expect(taken).not.toContain(newest)
     for (const { path, name } of listBackups(server.paths))
       if (name === newest || taken.includes(name)) rmSync(path)
+    config('')
   })
 
   test('succeeds when the disk for older backups is full, and leaves them in place', async () => {
