@@ -111,5 +111,4 @@ export const SLOW_TIER = [
   'unit/query/trace/history-oracle',
   'unit/query/trace/kernel-settings',
   'unit/query/trace/tunnels',
-  'unit/store/ingest/master-discovery',
 ].map((name) => `test/${name}.test.ts`)
