@@ -61,6 +61,7 @@ export const SLOW_TIER = [
   'integration/store/aof/live-aof',
   'integration/store/client/local-connection',
   'integration/store/ingest/limits',
+  'integration/store/ingest/master-discovery',
   'integration/store/read/key-index',
   'integration/store/read/list-reader',
   'integration/store/read/reader',
