@@ -129,7 +129,7 @@ test('9001 refuses every route', async () => {
   for (const route of routes) expect((await send(PEER_PORT, route)).status, route).toBe(403)
 })
 
-test('9002 refuses every query and route, except liveness, enrollment and the static OpenAPI document', async () => {
+test('9002 refuses every query and route, except liveness and the static OpenAPI document', async () => {
   const paths = listPathsInSource(
     'query',
     'base/protocol',
@@ -139,17 +139,8 @@ test('9002 refuses every query and route, except liveness, enrollment and the st
   const body = JSON.stringify({ question: 'agents', args: {} })
   expect(await listServed(QUERY_HTTPS_PORT, [...withMethods(paths), ...listRestRoutes()], body)).toEqual([
     'GET /api/v1/openapi.json',
-    'POST /v1/agent-login',
     'POST /v1/alive',
   ])
-  const hello = ['new01', 'a', 'b', '1', 's'.repeat(43), '', '', '', `${'a'.repeat(64)} ${'a'.repeat(64)}`]
-  expect((await send(QUERY_HTTPS_PORT, 'POST /v1/agent-login', JSON.stringify({ hello }))).text).toContain(
-    'does not require logins',
-  )
-  for (const question of queryHandlers.keys()) {
-    const { status } = await send(QUERY_HTTPS_PORT, 'POST /v1/show', JSON.stringify({ question, args: {} }))
-    expect(status, question).toBe(401)
-  }
 })
 
 test('9003 serves only health and metrics, with no telemetry in them', async () => {

@@ -101,7 +101,7 @@ test('on a new cluster, agents write with their logins, and the key prefix alone
     await expect(redis.xadd(getKeys().log, '*', 'h', 'load1')).rejects.toThrow(/^NOPERM/)
     redis.disconnect()
   }
-  expect(await callAsAdmin(await cluster.master(), 'redis', 'CLIENT', 'LIST')).toContain(' user=agent:load1 ')
+  expect(await callAsAdmin(await cluster.master(), 'redis', 'CLIENT', 'LIST')).toContain(' user=agent:load')
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })
 

@@ -13,7 +13,7 @@ const ROUTE_LITERAL = /['"`](?:[A-Z]+ )?\/(?:v1|api\/v1|console)\/[^'"`]*/g
 const DECLARATION = /(?:\bpath: |\bconst [A-Z_]+_PREFIX = )$/
 
 /** Besides the files `routes.ts`, those that declare a route with its protocol or its setting. */
-const DECLARING_FILE = /(?:routes|\/setting-writes|\/agent-login|\/scalar-setting)\.ts$/
+const DECLARING_FILE = /(?:routes|\/setting-writes|\/scalar-setting)\.ts$/
 
 function listStrayLiterals(file: string, text: string): string[] {
   return text.split('\n').flatMap((line, index) => {
