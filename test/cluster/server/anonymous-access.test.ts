@@ -141,6 +141,10 @@ test('9002 refuses every query and route, except liveness and the static OpenAPI
     'GET /api/v1/openapi.json',
     'POST /v1/alive',
   ])
+  for (const question of queryHandlers.keys()) {
+    const { status } = await send(QUERY_HTTPS_PORT, 'POST /v1/show', JSON.stringify({ question, args: {} }))
+    expect(status, question).toBe(401)
+  }
 })
 
 test('9003 serves only health and metrics, with no telemetry in them', async () => {
