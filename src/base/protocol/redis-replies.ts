@@ -3,8 +3,8 @@ import { MAX_ADDRESS_RANGES_CHARS } from '../../agent/definitions/monitored-addr
 import { ipSchema, safeNameSchema, serverListSchema } from '../messages/schemas.ts'
 
 /**
- * The schemas of the replies that an agent gets from Redis, its functions and Sentinel. A clear-text
- * connection can be spoofed, so these replies are validated like those of peers.
+ * The schemas of the replies that an agent gets from Redis, its functions and Sentinel. Any host can
+ * answer a first contact, so these replies are validated like those of peers.
  */
 
 /** A batch sequence number, which the Lua functions return as a string. */

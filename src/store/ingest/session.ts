@@ -178,10 +178,8 @@ export class IngestSession {
     probeVersion?: string,
     addressesVersion?: string,
   ): Promise<HeartbeatReply> {
-    // A hello without a secret has no address, which the servers need to recognize the node's queries.
-    const source = this.redis.stream?.localAddress
-    const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo({ ...info, source })]
-    if (probeVersion !== undefined) heartbeat.push(probeVersion, source ?? '-')
+    const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo(info)]
+    if (probeVersion !== undefined) heartbeat.push(probeVersion, this.redis.stream?.localAddress ?? '-')
     if (probeVersion !== undefined && addressesVersion !== undefined) heartbeat.push(addressesVersion)
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
@@ -266,7 +264,7 @@ export function logIn(redis: Redis, host: string, { secret, nextSecret }: AgentC
 }
 
 /** The store's JSON check rejects DEL and unpaired surrogates, which a program's error text may contain. */
-function encodeAgentInfo(info: AgentReportedInfo & { readonly source: string | undefined }): string {
+function encodeAgentInfo(info: AgentReportedInfo): string {
   return JSON.stringify(info, (_, value: unknown) =>
     typeof value === 'string' ? value.toWellFormed().replaceAll('\x7f', '?') : value,
   )

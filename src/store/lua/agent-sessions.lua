@@ -123,7 +123,6 @@ local function greet(args, wants_login)
     return no_login_error()
   end
   open_session(host, id, session, now, agent_time, fields[4], cluster)
-  if identity.address ~= '-' then call('HSET', key, 'source', identity.address .. ' ' .. int(now)) end
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end
 

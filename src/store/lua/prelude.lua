@@ -26,7 +26,6 @@
 |                          |        | skew shift            | its clock's offset, and the correction to its times
 |                          |        | info heartbeat        | the JSON of its last heartbeat, and their interval
 |                          |        | address               | its source address, if it can probe
-|                          |        | source                | "<address> <connected>", as reported in a hello
 |                          |        | rows size tables      | its usage (limits.lua)
 |                          |        | limited               | "<code> <limit> <since> <last>" of its rejections
 |                          |        | former renamed        | its previous hostname, and when that changed
