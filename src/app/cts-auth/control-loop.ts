@@ -92,6 +92,7 @@ export async function createControlLoop(
   const unsaved = new UnsavedDataTracker(log, () => performance.now())
   const infoListeners: InfoListener[] = []
   const environment = createHostEnvironment({
+    identity,
     paths,
     services,
     local,

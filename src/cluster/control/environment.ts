@@ -58,7 +58,7 @@ export interface RedisFiles {
   handOver(): Promise<void>
   /** Returns the TLS mode in Redis's configuration, which local programs follow. */
   /** Writes the members' certificates to the CA file. @returns whether it changed */
-  updatePeerCaBundle(view: ControlDecisionInput): boolean
+  updatePeerCaBundle(view: ControlDecisionInput): Promise<boolean>
   findAofProblem(): Promise<AofProblem | undefined>
   /** Archives the data of a stopped Redis, so that it starts empty. */
   moveDataToArchive(): string

@@ -25,6 +25,8 @@ import type { RedisReport } from '../definitions/server-report.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import { ReplicationRelay } from '../peers/replication-relay.ts'
+import type { ServerTlsIdentity } from '../pki/identity.ts'
+import { ensureRedisCertificate } from '../pki/service-certificates.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
 import { allocateArchivePath, hardLinkDataToArchive, moveDataToArchive } from '../redis/data-directory.ts'
@@ -47,6 +49,7 @@ interface HostDeps {
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
   readonly state: ClusterState
+  readonly identity: ServerTlsIdentity
   readonly peers: PeerClient | undefined
   readonly handover: RedisFileHandover
   readonly dataGuard: RedisDataGuard
@@ -110,11 +113,16 @@ const isWriting = (redis: RedisReport | undefined): boolean =>
   redis?.diskOk === true && !redis.rewriteFailed && (redis.role === 'master' || redis.linkUp)
 
 function createRedisFiles(deps: HostDeps): RedisFiles {
-  const { paths, services, local, handover, dataGuard, admin, log } = deps
+  const { paths, services, local, handover, dataGuard, identity, admin, log } = deps
   const caBundle = new PeerCaBundle(deps)
   const writeConfig = (path: string, text: string) => {
     quarantineIfDirectory(path, log.warning)
     replaceFile(path, text, 0o600, readRedisAccount(paths))
+  }
+  // Neither starts without its certificate.
+  const prepareFiles = async () => {
+    await handover.update()
+    ensureRedisCertificate(paths, identity, log.warning)
   }
   return {
     async checkData() {
@@ -123,13 +131,13 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
       return dataGuard.check()
     },
     async prepareRedis(secrets, params) {
-      await handover.update()
+      await prepareFiles()
       const limit = await services.memoryLimit?.('redis')
       writeConfig(paths.redisConfig, formatRedisConfig(paths, secrets, admin, params, limit))
       await dataGuard.prepare()
     },
     async prepareSentinel(secrets, params) {
-      await handover.update()
+      await prepareFiles()
       writeConfig(paths.sentinelConfig, formatSentinelConfig(paths, secrets, admin, params))
     },
     readSentinelEpochs() {

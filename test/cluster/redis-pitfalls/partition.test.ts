@@ -86,6 +86,7 @@ test('unprotected: writers that do not wait for a replica lose what a partitione
 
 test('unprotected: a replica priority promotes the replica that lacks acknowledged writes', async () => {
   const [a, b, c] = await rig.waitForRoles()
+  const load = await rig.load({ kind: 'plain', count: 3, replicas: 1 })
   // The control loops would reset the priorities.
   for (const { services } of rig.cluster.servers) await services.stop('cts-auth')
   await rig.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
@@ -95,7 +96,6 @@ test('unprotected: a replica priority promotes the replica that lacks acknowledg
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
-  const load = await rig.load({ kind: 'plain', count: 3, replicas: 1 })
   network.partition(a, b)
   const behind = await load.acknowledged()
   await until('ts02 lacks changes', async () => (await load.acknowledged()) > behind + 100)

@@ -123,7 +123,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   },
   'src/cluster/control/observe/local-probe.ts': {
     why: 'Sentinel, and its configuration',
-    literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
+    literals: ['/No such master/', '/s_down|disconnected/', '/^port [1-9]/m'],
   },
   'src/store/aof/format.ts': {
     why: 'redis-check-aof and redis-check-rdb',

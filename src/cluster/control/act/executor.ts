@@ -81,12 +81,10 @@ export class ActionExecutor {
 
   /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlDecisionInput): Promise<void> {
-    const { paths, files, local, services, state } = this.deps
-    if (files.updatePeerCaBundle(view)) {
-      // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
-      if (view.mine.sentinel) this.outdated.add('sentinel')
-      if (view.mine.redis) await this.call('CONFIG', 'SET', 'tls-ca-cert-file', paths.peerCaBundle)
-    }
+    const { files, local, services, state } = this.deps
+    // Sentinel reads the CA file only when it starts.
+    if ((await files.updatePeerCaBundle(view)) && (view.mine.sentinel || view.mine.sentinelProblem))
+      this.outdated.add('sentinel')
     // A standalone server has no Sentinel whose restart would clear this.
     if (!view.mine.desired && !view.mine.sentinel) this.outdated.delete('sentinel')
     if (view.mine.redis && !view.mine.redis.isRelayed) this.deps.relay.close()

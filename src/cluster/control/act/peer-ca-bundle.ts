@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { attempt } from '../../../base/attempt.ts'
 import { readRedisAccount } from '../../../base/platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../base/platform/files.ts'
@@ -6,7 +7,7 @@ import type { PeerClient } from '../../peers/client.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ActionDeps } from './deps.ts'
 
-type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'> & {
+type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'local' | 'log'> & {
   readonly peers: Pick<PeerClient, 'certificates'> | undefined
 }
 
@@ -20,14 +21,34 @@ const MAX_CACHED_FINGERPRINTS = 16
 export class PeerCaBundle {
   private readonly deps: CaBundleDeps
   private written: string | undefined
+  /** False at first, because the previous process may have ended between writing the file and loading it. */
+  private isLoaded = false
   private readonly fingerprints = new Map<string, string | undefined>()
 
   constructor(deps: CaBundleDeps) {
     this.deps = deps
   }
 
-  /** Rewrites the file if necessary. @returns whether it changed */
-  update(view: ControlDecisionInput): boolean {
+  /** Brings the file, and the local Redis' copy of it, up to date. @returns whether the content changed */
+  async update(view: ControlDecisionInput): Promise<boolean> {
+    const hasChanged = this.write(view)
+    if (hasChanged) this.isLoaded = false
+    if (!this.isLoaded && view.mine.redis) await this.load()
+    return hasChanged
+  }
+
+  /** Redis reads the file whenever the setting is set. A failure must not hold up a failover. */
+  private async load(): Promise<void> {
+    const { local, paths } = this.deps
+    try {
+      await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
+      this.isLoaded = true
+    } catch {
+      // The next round tries again.
+    }
+  }
+
+  private write(view: ControlDecisionInput): boolean {
     const { paths, state, peers, log } = this.deps
     const { peerCaBundle } = paths
     const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
@@ -41,7 +62,7 @@ export class PeerCaBundle {
     const retained = splitPems(previous).filter((pem) => pins.includes(this.getFingerprint(pem)))
     const pems = new Set([localPem, ...presented, ...retained].map((pem) => `${pem.trim()}\n`))
     const text = [...pems].sort().join('')
-    if (text !== previous) {
+    if (text !== previous || !existsSync(peerCaBundle)) {
       quarantineIfDirectory(peerCaBundle, log.warning)
       replaceFile(peerCaBundle, text, 0o644, readRedisAccount(paths))
     }

@@ -238,8 +238,8 @@ async function readSentinelReport(
   const usable = replicaList.filter((replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''))
   const localPriority = replicaList.find((replica) => replica.get('ip') === self)?.get('slave-priority')
   const infoPeriod = parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')
-  // Sentinel has no command that reports this setting.
-  const onlyTls = /^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
+  // Sentinel has no command that reports this setting. A lost file must not count as clear text.
+  const onlyTls = !/^port [1-9]/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
   const known = [...replicaList, ...members(sentinels)]
   const down = known
     .filter((member) => member.get('flags')?.includes('s_down'))
