@@ -1,4 +1,3 @@
-
 import type { Socket } from 'node:net'
 import { createServer } from 'node:tls'
 import { onTestFinished } from 'vitest'

@@ -25,7 +25,7 @@ async function fetchReadAccessView(deps: LocalStoreDeps): Promise<SettingView> {
 }
 
 /** Lists the servers of the cluster: only this one until it has formed. */
-export const listMembers = ({ mine }: ClusterPollResult): readonly string[] =>
+const listMembers = ({ mine }: ClusterPollResult): readonly string[] =>
   mine.desired?.formed ? mine.desired.order : [mine.ip]
 
 export const listUnreachableMembers = (poll: ClusterPollResult): string[] =>

@@ -55,7 +55,9 @@ const LUA_MODULES = [
   ...[toBlock(cluster), toBlock(migrateHostnames), toBlock(audit), deviceHolds],
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, configuration, enrollment, loginRequests, revocation, probes, pollers].map(toBlock),
+  ...[alerts, settings, devices, configuration, enrollment, loginRequests, revocation, probes, pollers].map(
+    toBlock,
+  ),
   ...[cableBalances, migrateAcceptance].map(toBlock),
 ]
 

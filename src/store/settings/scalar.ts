@@ -20,18 +20,12 @@ export async function isScalarChosen(store: StoreHandle, { name }: ScalarSetting
 
 /**
  * Resolves to undefined if no master has initialized the store, as on a replica before its first sync: the
- * absence of the setting does not mean `open` there.
+ * absence of the setting does not mean the default there.
  */
-export async function readInitializedSetting<V extends string>(
-  store: StoreHandle,
-  setting: ScalarSetting<V>,
-): Promise<V | undefined> {
+export async function readReadAccess(store: StoreHandle): Promise<ReadAccessMode | undefined> {
   const [clusterId, mode] = await Promise.all([
     store.redis.hget(store.keys.cluster, 'id'),
-    readScalarSetting(store, setting),
+    readScalarSetting(store, readAccessSetting),
   ])
   return clusterId === null ? undefined : mode
 }
-
-export const readReadAccess = (store: StoreHandle): Promise<ReadAccessMode | undefined> =>
-  readInitializedSetting(store, readAccessSetting)

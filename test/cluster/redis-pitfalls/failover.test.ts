@@ -1,11 +1,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { connect as connectTls } from 'node:tls'
-import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { dirname } from 'node:path'
+import { connect as connectTls } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { FailoverRig } from '../../support/failover-rig.ts'
 import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
@@ -37,9 +37,9 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
   const [writer, agent] = await Promise.all([1, 2].map(() => openAdminConnection(rig.getServer(a))))
   await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1, AGENT_SECRET)
   expect(await readFirstReply(a, 'WAIT 2 600')).toBe(':2')
-  await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now(), { secret: AGENT_SECRET })).rejects.toThrow(
-    `no replica of ${a} acknowledged the write within 3000 ms`,
-  )
+  await expect(
+    new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now(), { secret: AGENT_SECRET }),
+  ).rejects.toThrow(`no replica of ${a} acknowledged the write within 3000 ms`)
   for (const redis of [writer, agent]) redis!.disconnect()
   for (const ip of [b, c]) await rig.resume(ip, 'redis')
 })
@@ -47,7 +47,9 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
 /** Returns Redis's reply to the very first command on a connection. */
 function readFirstReply(host: string, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = connectTls({ host, port: REDIS_PORT, rejectUnauthorized: false }, () => socket.write(`${command}\r\n`))
+    const socket = connectTls({ host, port: REDIS_PORT, rejectUnauthorized: false }, () =>
+      socket.write(`${command}\r\n`),
+    )
     socket.once('error', reject)
     socket.once('data', (data) => {
       socket.destroy()

@@ -56,7 +56,12 @@ test('a switchover completes even if both controllers die in the middle', async 
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
   const [master, successor] = await Promise.all([a, b].map((ip) => openAdminConnection(rig.getServer(ip))))
-  await demoteMaster(master!, b, (offset) => promoteWhenCaughtUp(successor!, b, a, offset), () => openAdminConnection(rig.getServer(b)))
+  await demoteMaster(
+    master!,
+    b,
+    (offset) => promoteWhenCaughtUp(successor!, b, a, offset),
+    () => openAdminConnection(rig.getServer(b)),
+  )
   for (const redis of [master, successor]) redis!.disconnect()
   expect(await rig.getSentinelMaster(a)).toBe(a)
   for (const ip of [a, b]) await rig.getServer(ip).start()

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { enableBreakpoints } from '../../support/breakpoint.ts'
 import {

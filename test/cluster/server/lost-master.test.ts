@@ -1,5 +1,5 @@
-import { ANY_CERTIFICATE } from '../../../lab/cluster/store-client.ts'
 import { expect, onTestFinished, test } from 'vitest'
+import { ANY_CERTIFICATE } from '../../../lab/cluster/store-client.ts'
 import { MasterLossDetector } from '../../../src/cluster/control/observe/master-loss-detector.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { PingConnection } from '../../../src/store/client/ping-connection.ts'

@@ -33,7 +33,13 @@ async function sayHello(host: string, secret = toSecret(host)) {
 }
 
 /** Says an anonymous hello, has the master decide, and returns what the agent then learns. */
-async function askForLogin(host: string, id: string, secret: string, formerName?: string, nextSecret?: string) {
+async function askForLogin(
+  host: string,
+  id: string,
+  secret: string,
+  formerName?: string,
+  nextSecret?: string,
+) {
   const { verifiers } = deriveAgentLogin(nextSecret ?? secret)
   const proof = [secret, '', '', formerName ?? '', verifiers, ...(nextSecret ? [nextSecret] : [])]
   const redis = await store.anonymous()
@@ -155,7 +161,8 @@ test.each(['leaf1', 'log'])(
 )
 
 test('a request for a login writes nothing, so its secret reaches neither the disk nor a replica', async () => {
-  const readChanges = async () => /rdb_changes_since_last_save:(\d+)/.exec(await admin.info('persistence'))![1]
+  const readChanges = async () =>
+    /rdb_changes_since_last_save:(\d+)/.exec(await admin.info('persistence'))![1]
   const before = await readChanges()
   await expect(sayHello('stranger')).rejects.toThrow(LoginPendingError)
   expect(await readChanges()).toBe(before)
@@ -168,7 +175,17 @@ test('a request for a login writes nothing, so its secret reaches neither the di
 
 test('keeps a bounded number of requests, each of a bounded size', async () => {
   const redis = await store.anonymous()
-  const toHello = (host: string, token = '') => ['netq_hello', 0, host, 'a', 'b', 1, toSecret(host), '', token]
+  const toHello = (host: string, token = '') => [
+    'netq_hello',
+    0,
+    host,
+    'a',
+    'b',
+    1,
+    toSecret(host),
+    '',
+    token,
+  ]
   await call('netq_grant_logins')
   await redis.pipeline(Array.from({ length: 600 }, (_, i) => ['fcall', ...toHello(`flood${i}`)])).exec()
   expect(await call('netq_grant_logins')).toBe(500)
@@ -228,7 +245,10 @@ test('under open enrollment, a decommissioned host that returns is watched, but 
   const connect = () =>
     until('the host has a session', async () => {
       await store.serveLogins()
-      return !!(await new IngestSession('', await store.anonymous(), 'returning', 'a').hello(Date.now(), credentials))
+      return !!(await new IngestSession('', await store.anonymous(), 'returning', 'a').hello(
+        Date.now(),
+        credentials,
+      ))
     })
   await connect()
   expect(await admin.hexists(keys.unaccepted, 'returning')).toBe(1)

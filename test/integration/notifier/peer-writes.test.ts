@@ -30,10 +30,7 @@ async function saveMembers(
   const probe = new PeerWriteProbe({ path, log, readSecrets: () => peer.secrets })
   const status = { code: 'ok', facts: {} } as const
   const servers = [SELF, peer.address].map((server) => ({ server, role: 'replica', status }))
-  probe.updateMembers(
-    { self: SELF, formed, servers },
-    { pins: { [peer.address]: pin } },
-  )
+  probe.updateMembers({ self: SELF, formed, servers }, { pins: { [peer.address]: pin } })
   await probe.written
 }
 

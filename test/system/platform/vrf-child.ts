@@ -3,10 +3,11 @@
  * port until killed. `ask <vrf> <address> <directory>` prints the names of the Redis and netqd reached
  * through a VRF.
  */
-import { ANY_CERTIFICATE } from '../../../lab/cluster/store-client.ts'
+
 import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { ANY_CERTIFICATE } from '../../../lab/cluster/store-client.ts'
 import { PinnedServerCertificates } from '../../../src/base/http/pinned-certificates.ts'
 import { createLog, errorMessage } from '../../../src/base/platform/log.ts'
 import { toVrfDevice } from '../../../src/base/platform/native/vrf.ts'
@@ -28,7 +29,12 @@ function serve(name: string, directory: string): void {
 async function ask(vrf: string, host: string, directory: string): Promise<void> {
   const device = toVrfDevice(vrf)
   const redis = async () => {
-    const target = { host, port: REDIS_PORT, ...ANY_CERTIFICATE, ...(device === undefined ? {} : { vrf: device }) }
+    const target = {
+      host,
+      port: REDIS_PORT,
+      ...ANY_CERTIFICATE,
+      ...(device === undefined ? {} : { vrf: device }),
+    }
     const connection = await connectRedis(target)
     const name = await connection.get('name')
     connection.disconnect()

@@ -137,7 +137,5 @@ test('netqd cannot answer on a port of Redis or Sentinel', async () => {
       })
     })
     Promise.all([6379, 26379, 6381].map(attempt)).then((all) => console.log(all.join()) ?? process.exit())`
-  await expect
-    .poll(() => evaluateAsNetqd(script, host))
-    .toBe('6379 blocked,26379 blocked,6381 answered')
+  await expect.poll(() => evaluateAsNetqd(script, host)).toBe('6379 blocked,26379 blocked,6381 answered')
 })

@@ -19,9 +19,8 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
   for (const setting of SCALAR_SETTINGS) {
     const { name } = setting
     const hooks = scalarSettingHooks.find((candidate) => candidate.name === name)
-    const { requireReady, fetchView = () => fetchValueView(deps, setting) } = hooks ?? {}
+    const { fetchView = () => fetchValueView(deps, setting) } = hooks ?? {}
     serveRoute(server, setting.routes.set, async ({ body, input: value }, reply) => {
-      await requireReady?.(deps, value)
       await writeScalarSetting(deps, setting, value)
       const results = setting.describeChange?.(value) ?? [
         commandResults.create('setting-changed', { setting: name, value }),
@@ -36,7 +35,7 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
 }
 
 /** Stores the value of a scalar setting. Throws ApiError if the cluster has no master. */
-export async function writeScalarSetting<V extends string>(
+async function writeScalarSetting<V extends string>(
   deps: MasterForwardDeps,
   setting: ScalarSetting<V, ScalarSettingName>,
   value: NoInfer<V>,

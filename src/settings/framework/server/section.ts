@@ -132,8 +132,6 @@ export const toRecordCall = (hash: string, name: string, record: object | undefi
 /** For a scalar setting that depends on the state of the cluster, or shows more than its value. */
 export interface ScalarSettingHooks {
   readonly name: ScalarSettingName
-  /** Throws ApiError if the cluster is not ready for the value. */
-  requireReady?(deps: MasterForwardDeps, value: string): Promise<unknown>
   /** Replaces the output of `show`. */
   fetchView?(deps: MasterForwardDeps): Promise<SettingView>
 }

@@ -6,8 +6,8 @@ import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { connect as connectOverTls } from '../../../support/connection.ts'
-import { until } from '../../../support/until.ts'
 import { startStore } from '../../../support/redis.ts'
+import { until } from '../../../support/until.ts'
 
 test('counts each enrolled agent once, and no client that only claims to be one', async () => {
   const store = await startStore()
@@ -22,7 +22,10 @@ test('counts each enrolled agent once, and no client that only claims to be one'
     const id = randomUUID()
     const redis = await connect(nat, formatConnectionName(host, id))
     const session = new IngestSession(store.address!, redis, host, id)
-    await until(`${host} has a login`, async () => !!(await session.hello(Date.now(), { secret: host.repeat(9) })))
+    await until(
+      `${host} has a login`,
+      async () => !!(await session.hello(Date.now(), { secret: host.repeat(9) })),
+    )
     await connect(nat, formatConnectionName(host, id))
     await connect(rogue, formatConnectionName(host, randomUUID()))
     await connect(rogue, formatConnectionName(`unknown-${host}`, id))

@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { connect } from '../../../support/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { fetchClusterInfo } from '../../../../src/store/ingest/cluster-info.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
+import { connect } from '../../../support/connection.ts'
 import { until } from '../../../support/until.ts'
 
 test("a running Redis moves to the server's new address", async () => {

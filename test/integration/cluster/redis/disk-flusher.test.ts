@@ -46,7 +46,11 @@ test.each<[Peer[], number, number]>([
   async (peers, onMajority, onAll) => {
     await createFlusher(peers).step('self', new AbortController().signal)
     const session = new IngestSession(store.address!, await store.as(), 'leaf01', 'aa')
-    expect((await session.hello(Date.now(), { secret: 's'.repeat(43) })).flush).toEqual({ marker: 7, onMajority, onAll })
+    expect((await session.hello(Date.now(), { secret: 's'.repeat(43) })).flush).toEqual({
+      marker: 7,
+      onMajority,
+      onAll,
+    })
   },
 )
 

@@ -37,7 +37,10 @@ async function startEngine(...args) {
   mkdirSync(paths.redisData, { recursive: true })
   const config = join(paths.root, 'conf')
   const socket = join(paths.root, 'sock')
-  writeFileSync(config, `bind ${host}\nport 6379\nprotected-mode no\ndir ${paths.redisData}\nunixsocket ${socket}\n`)
+  writeFileSync(
+    config,
+    `bind ${host}\nport 6379\nprotected-mode no\ndir ${paths.redisData}\nunixsocket ${socket}\n`,
+  )
   const child = spawn('redis-server', [config, ...args], { stdio: 'ignore' })
   let redis: Redis
   onTestFinished(async () => {

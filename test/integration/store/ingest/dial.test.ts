@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
-import { REDIS_PORT, toTlsPort } from '../../../../src/store/client/constants.ts'
+import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { RedisInfo } from '../../../../src/store/client/redis-info.ts'
 import { createAgentDialer } from '../../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -21,12 +21,7 @@ test('an agent retries when its handshake is cut off, as by a promotion', async 
   onTestFinished(() => store.stop().finally(() => proxy.close()))
   await once(proxy.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
-  const dial = createAgentDialer(
-    { verifyOrPin: () => {} },
-    REDIS_PORT,
-    undefined,
-    LAB_TIMEOUTS,
-  )
+  const dial = createAgentDialer({ verifyOrPin: () => {} }, REDIS_PORT, undefined, LAB_TIMEOUTS)
   const { redis } = await dial({ host, port: REDIS_PORT })
   redis.disconnect()
   expect(connections).toBe(2)

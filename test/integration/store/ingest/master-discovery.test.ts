@@ -1,10 +1,10 @@
 import dns from 'node:dns'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { dialLabServer } from '../../../../lab/cluster/store-client.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
-import { connect } from '../../../support/connection.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
+import { connect } from '../../../support/connection.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
 import { until } from '../../../support/until.ts'
 

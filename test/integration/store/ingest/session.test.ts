@@ -49,7 +49,11 @@ test('accepts a rejection only for a batch that was sent', async () => {
       good,
       encodeReply(['REFUSED', '7', '', '', 'push', number, 'it is odd']),
     )
-    expect(await session.hello(Date.now(), { secret: 's'.repeat(43) })).toMatchObject({ lastAppliedSeq: 7, servers: [], clusterId: '' })
+    expect(await session.hello(Date.now(), { secret: 's'.repeat(43) })).toMatchObject({
+      lastAppliedSeq: 7,
+      servers: [],
+      clusterId: '',
+    })
     return session.push(batches, 0).catch((error: unknown) => error)
   }
   expect(await pushRejecting('8')).toBeInstanceOf(BatchRejectedError)
@@ -61,7 +65,9 @@ test('accepts a rejection only for a batch that was sent', async () => {
 test('caps the retry delay at one minute', async () => {
   const session = await openFakeSession(good, '-LIMITED rows 1 99999999999999\r\n')
   await session.hello(Date.now(), { secret: 's'.repeat(43) })
-  const rejection = await session.hello(Date.now(), { secret: 's'.repeat(43) }).catch((error: unknown) => error)
+  const rejection = await session
+    .hello(Date.now(), { secret: 's'.repeat(43) })
+    .catch((error: unknown) => error)
   expect(rejection).toBeInstanceOf(RetryLaterError)
   expect(rejection).toMatchObject({ waitMs: 60_000 })
 })

@@ -1,7 +1,7 @@
-import { ANY_CERTIFICATE } from '../../../../../lab/cluster/store-client.ts'
 import { once } from 'node:events'
 import { createConnection, createServer } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { ANY_CERTIFICATE } from '../../../../../lab/cluster/store-client.ts'
 import { probePath } from '../../../../../src/cluster/control/observe/path-probe.ts'
 import { PEER_PORT } from '../../../../../src/cluster/definitions/peer.ts'
 import { spliceSockets } from '../../../../../src/cluster/peers/replication-relay.ts'
