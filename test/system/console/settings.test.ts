@@ -157,7 +157,7 @@ it('gives a reader neither the settings nor a way to change them', async () => {
 
 it('lists the steps that set up a new server', async () => {
   const { page, errors } = await openSettings()
-  await findMark(page, 'Get notified', 'Not done').waitFor()
+  await findMark(page, 'Learn flows', 'Not done').waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(open)')
   expect(errors).toEqual([])
@@ -174,6 +174,7 @@ it('offers flow learning with the install line, and takes no for an answer', asy
     await click(page, 'Close')
   }
   await openForm()
+  await form.getByText('netq set enrollment token').waitFor()
   await form.getByLabel('Learn flows').uncheck()
   await submit()
   expect((await exportJson()).settings['flow-learning']).toBe('off')

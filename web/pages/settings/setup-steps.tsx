@@ -130,7 +130,8 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
       {action && (
         <AdminActionForm
           key={action.title}
-          action={action}
+          // The findings may arrive after the form has opened.
+          action={action.title === addNodes.title ? addNodes : action}
           onClose={() => setAction(undefined)}
           onDone={reload}
         />
