@@ -171,8 +171,8 @@ it('alerts while forwarding has failed for 5 minutes, and notifies when it is tu
   await callAsAdmin(master, 'redis', 'HINCRBY', auditState, 'failing-since', String(-5 * 60_000))
   await waitForOutput('alerts', /the audit log cannot be forwarded to tls:/)
   expect(await cluster.netq('ts02', 'del', 'audit-syslog')).toMatchObject({ status: 0 })
-  await waitForOutput('events', /the audit log is no longer forwarded to tls:/)
-  await waitForOutput('events', /forwarding of the audit log no longer fails/)
+  await waitForOutput('notifications', /the audit log is no longer forwarded to tls:/)
+  await waitForOutput('notifications', /forwarding of the audit log no longer fails/)
   await forward('tls', 'ca', rsyslog.caFile, 'server-name', RSYSLOG_NAME)
 })
 
