@@ -70,8 +70,8 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
     setRevision((last) => last + 1)
     onChange()
   }
-  const toButton = (one: AdminAction) => (
-    <button type="button" onClick={() => setAction(one)}>
+  const toButton = (one: AdminAction, isWaiting = false) => (
+    <button type="button" disabled={isWaiting} onClick={() => setAction(one)}>
       {one.title}
     </button>
   )
@@ -100,7 +100,7 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
             </>
           }
         >
-          {toButton(addNodes)}
+          {toButton(addNodes, findings === undefined)}
         </Step>
         <Step
           title="Get notified"
@@ -130,8 +130,7 @@ export function SetupSteps({ configuration, onChange, onAddChannel }: SetupSteps
       {action && (
         <AdminActionForm
           key={action.title}
-          // The findings may arrive after the form has opened.
-          action={action.title === addNodes.title ? addNodes : action}
+          action={action}
           onClose={() => setAction(undefined)}
           onDone={reload}
         />

@@ -14,16 +14,16 @@ async function fetchFindingCodes(signal: AbortSignal): Promise<readonly string[]
   return findings.map(({ code }) => code)
 }
 
-/** Returns the codes of the findings of `show security`, or undefined while they are not known. */
+/** Returns the codes of the findings of `show security`: undefined at first, and none if it has failed. */
 export function useSecurityFindings(revision: number): readonly string[] | undefined {
   const [codes, setCodes] = useState<readonly string[]>()
   useEffect(() => {
     const controller = new AbortController()
     const { signal } = controller
     void fetchFindingCodes(signal)
-      .catch(() => undefined)
+      .catch(() => [])
       .then((found) => {
-        if (!signal.aborted) setCodes(found?.includes('settings-unreadable') ? undefined : found)
+        if (!signal.aborted) setCodes(found)
       })
     return () => controller.abort()
   }, [revision])
