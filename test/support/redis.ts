@@ -95,6 +95,8 @@ export async function startStore({ grantsLogins = true } = {}) {
       await synchronizer.poll()
     }
     await serveLogins()
+    // Tests count the commands of the code under test.
+    await admin.config('RESETSTAT')
     let isServing = false
     const serveUnlessBusy = async () => {
       if (isServing) return
