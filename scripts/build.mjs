@@ -227,8 +227,8 @@ const BUILD_OPTIONS = {
   // CommonJS starts in 1.4 times the time of an empty program, against 1.7 for an ES module.
   cli: {
     ...FOR_LOADER,
-    // Few commands need npm packages, and every command parses the whole bundle.
-    packages: 'external',
+    // Few commands need these packages, and every command parses the whole bundle.
+    external: [...UNBUNDLED, 'hyparquet-writer', 'yaml', 'zod'],
     minifyWhitespace: true,
     // The loader reads a single line fastest.
     supported: { 'template-literal': false },

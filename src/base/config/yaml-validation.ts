@@ -1,12 +1,15 @@
 import type { Document } from 'yaml'
 import type { z } from 'zod'
 import { truncatePrintable } from '../text/format/table.ts'
+import { ConfigError, type ConfigIssue } from './config-error.ts'
 import { normalizeSpaces } from './text-decoding.ts'
 import { loadYaml, type YamlProblem, yaml } from './yaml/library.ts'
 import { parseYamlSyntax, type YamlSyntax } from './yaml/parser.ts'
 import { mayBeSecret } from './yaml/secret-keys.ts'
 import { findIgnoredTags } from './yaml/tags.ts'
 import { YamlValueReader } from './yaml/values.ts'
+
+export { ConfigError, type ConfigIssue, formatIssue } from './config-error.ts'
 
 const NOTIFIER_SECTIONS = [
   'netq-notifier',
@@ -36,35 +39,6 @@ export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeo
     'expected sections such as `netq-agent:`',
     names,
   )
-}
-
-/** A validation error at one location in a config file. */
-export interface ConfigIssue {
-  readonly path: string
-  /** Absent if the issue concerns the whole file. */
-  readonly line?: number
-  /** The field of a form that has the mistake, such as `rule.hostname`. */
-  readonly field?: string
-  readonly message: string
-}
-
-/** Carries all issues found in the configuration. */
-export class ConfigError extends Error {
-  readonly issues: readonly ConfigIssue[]
-
-  constructor(issues: readonly ConfigIssue[], options?: ErrorOptions) {
-    super(issues.map(formatIssue).join('\n'), options)
-    this.issues = issues
-  }
-
-  /** One line per issue, with its file and line number. */
-  get lines(): string[] {
-    return this.issues.map(formatIssue)
-  }
-}
-
-export function formatIssue({ path, line, message }: ConfigIssue): string {
-  return `${path}${line === undefined ? '' : `, line ${line}`}: ${message}`
 }
 
 /** A config file that is parsed but not yet validated. */

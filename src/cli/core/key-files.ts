@@ -1,10 +1,10 @@
 import { openSync, readSync } from 'node:fs'
-import { decodeUserText } from '../../base/config/text-decoding.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
 import { useAndClose } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
 import { containsPrivateKey } from '../../base/text/parse/age-keys.ts'
+import { decodeUserFile } from './user-files.ts'
 
 export const STDIN_PATH = '/dev/stdin'
 
@@ -35,7 +35,7 @@ export function readKeyBytes(path: string): Buffer {
   )
 }
 
-export const readKeyFile = (path: string): string => decodeUserText(readKeyBytes(path))
+export const readKeyFile = (path: string): string => decodeUserFile(path, readKeyBytes(path))
 
 /** The line break that ends a file of one line is no part of the secret. */
 export const readSecretFile = (path: string): string => readKeyFile(path).replace(/^(.*)\r?\n$/, '$1')

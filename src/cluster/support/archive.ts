@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { attempt } from '../../base/attempt.ts'
 import { readUserTextIfExists } from '../../base/config/text-decoding.ts'
 import { listConfigFiles } from '../../base/config/yaml-files.ts'
 import { parseYamlFile } from '../../base/config/yaml-validation.ts'
-import { commitTempFile } from '../../base/platform/files.ts'
+import { commitTempFile, readFileIfExists } from '../../base/platform/files.ts'
 import { collectSupportFiles, type SupportContext } from './collect.ts'
 import { SecretRedactor } from './redact.ts'
 
@@ -18,7 +19,8 @@ export async function createSupportArchive(context: SupportContext, name: string
   const { paths } = context
   const redactor = new SecretRedactor(context.secrets)
   for (const path of listConfigFiles(paths)) {
-    const text = readUserTextIfExists(path) ?? ''
+    // A file in another encoding is left out of the archive, but a log may hold its secrets.
+    const text = attempt(() => readUserTextIfExists(path), undefined) ?? readFileIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
     if (parsed) redactor.learnFrom(parsed.value)
     else redactor.learnFromText(text)

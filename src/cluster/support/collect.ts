@@ -48,7 +48,7 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
   const readConfig = (path: string) =>
     [paths.redisConfig, paths.sentinelConfig].includes(path)
       ? readTail(path)
-      : decodeUserText(readFileSync(path))
+      : decodeUserText(path, readFileSync(path))
   const captureFile = (directory: string, path: string, read: (path: string) => string) =>
     capture(`${directory}/${relativeToRoot(paths, path)}`, () => read(path))
   return Promise.all([

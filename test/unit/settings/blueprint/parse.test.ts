@@ -211,8 +211,8 @@ it.each(['# café\ngraph {\n a:p1 -- b:p1 // x\n}\n', AIR_EXPORT])(
   'gives the same result for other line ends and encodings (%#)',
   async (text) => {
     const texts = [text.replaceAll('\n', '\r\n'), text.replaceAll('\n', '\r'), `\ufeff${text}`]
-    const files = [Buffer.from(`\ufeff${text}`, 'utf16le'), Buffer.from(text, 'latin1')]
-    for (const variant of [...texts, ...files.map(decodeUserText)])
+    const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
+    for (const variant of [...texts, decodeUserText('topology', utf16)])
       expect(await listCables(variant)).toEqual(['a p1 b p1'])
   },
 )
