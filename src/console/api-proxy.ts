@@ -6,7 +6,7 @@ import type { InstallPaths } from '../base/platform/paths.ts'
 import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../base/protocol/local-api.ts'
 import { acceptsGzip } from './static-files.ts'
 
-/** Covers the 55 s that netqd allows a queued query. */
+/** Exceeds the 55 s that netqd allows a queued query. */
 const QUERY_TIMEOUT_MS = 60_000
 /** Higher levels take twice the CPU time, and gain little on rows of JSON. */
 const GZIP_LEVEL = 3

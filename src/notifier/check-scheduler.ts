@@ -10,8 +10,8 @@ import { VALIDATION_KEY_PREFIX } from '../detect/definitions/events/system-event
 import { runQueryRoute } from '../query/definitions/routes.ts'
 import type { StoreHealth } from '../query/definitions/store-reader.ts'
 import {
-  isQuietValidation,
   isValidationDue,
+  raisesNoEvents,
   type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
@@ -132,7 +132,7 @@ function toValidationResult(
     at,
     ...outcome,
     ...(since === undefined ? {} : { since: Math.min(since, at) }),
-    ...(isQuietValidation(validation) ? { quiet: true } : {}),
+    ...(raisesNoEvents(validation) ? { quiet: true } : {}),
   }
 }
 

@@ -37,7 +37,7 @@ export interface NotifierOverview {
   readonly drill?: true | undefined
   readonly status: NotifierStatus | undefined
   readonly settings: NotifierSettings
-  /** True if the integrations get alerts in place of the events that alerts cover. */
+  /** True if the integrations get alerts in place of the events about network faults. */
   readonly alertNotifications?: boolean
   /** Each receiver's lag behind the change log, keyed by name. */
   readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>

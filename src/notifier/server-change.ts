@@ -15,7 +15,7 @@ const STEP_LIMITS_MS = {
 }
 type Step = keyof typeof STEP_LIMITS_MS
 
-/** Covers the rotation of the cluster key, and the first reports of the new servers' agents. */
+/** Allows for the rotation of the cluster key, and the first reports of the new servers' agents. */
 const AFTERMATH_MS = 120_000
 const SWITCHOVER_AFTERMATH_MS = 30_000
 

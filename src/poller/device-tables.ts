@@ -28,7 +28,7 @@ const POLLED_TABLES = tables.filter((table) => !MEASURED_TABLES.includes(table))
 
 export type TableSink = Pick<RowSink, 'onRows' | 'onHealthChange'>
 
-/** Covers two `tables` polls, each of which reads the fields again. */
+/** Allows for two `tables` polls, each of which reads the fields again. */
 const MAX_FIELD_KEPT_MS = 150_000
 
 /** Passes a device's tables to the diff stage, and tracks which are current, unreadable or not provided. */

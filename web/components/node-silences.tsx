@@ -7,7 +7,7 @@ import { useLocation } from '../lib/router.ts'
 import { formatAbsoluteTime, useTimeZone } from '../lib/time.ts'
 import { useInitialFocus } from '../lib/use-initial-focus.ts'
 import { type QuickSilence, useQuickSilence } from '../lib/use-quick-silence.ts'
-import { coversWholeNode, useSilences } from '../lib/use-silences.ts'
+import { matchesWholeNode, useSilences } from '../lib/use-silences.ts'
 import { AdminActionForm } from './action-form.tsx'
 import { WarningBanner } from './common.tsx'
 
@@ -62,7 +62,7 @@ export function NodeSilences({ hostname, hasShortcut = false }: NodeSilencesProp
   if (around !== undefined || (!mayOperate && silences.length === 0)) return null
   const isSilenced =
     quick.added !== undefined ||
-    silences.some(({ state, rule }) => state === 'active' && coversWholeNode(rule))
+    silences.some(({ state, rule }) => state === 'active' && matchesWholeNode(rule))
   return (
     <section class="silences" aria-label="Silences">
       {quick.added && <QuickSilenceNotice hostname={hostname} quick={quick} />}
@@ -124,7 +124,7 @@ function SilenceText({
 }: {
   readonly silence: SilenceJson
 }) {
-  const label = coversWholeNode(rule) ? 'Silenced' : 'Partly silenced'
+  const label = matchesWholeNode(rule) ? 'Silenced' : 'Partly silenced'
   const format = (seconds: number) => formatAbsoluteTime(1000 * seconds, 'utc')
   return (
     <p>

@@ -7,7 +7,7 @@ type Facts = Readonly<Record<string, unknown>>
 
 export type { ApiNote }
 
-/** These only restate the time or range that was asked for, which the page already shows. */
+/** These only repeat the time or range that was asked for, which the page already shows. */
 const OMITTED_CODES = ['as-of', 'changes', 'differences']
 
 /** These explain a result without casting doubt on it, so they are shown as plain text. */

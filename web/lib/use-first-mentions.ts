@@ -30,7 +30,7 @@ export function useFirstMentions<T extends { readonly key: string }>(
   const keys = items.map(({ key }) => key)
   useLayoutEffect(() => {
     const element = ref.current
-    // What can be closed, or covers the page, neither hides a message elsewhere nor relies on one.
+    // What can be closed, or overlays the page, neither hides a message elsewhere nor relies on one.
     if (!element || element.closest('details, dialog, header, [role=dialog]')) return
     const mention = { element, keys, setRepeated }
     mentions.add(mention)

@@ -11,18 +11,18 @@ export function useSilences(): readonly SilenceJson[] {
   const { around } = useLocation()
   const url = around === undefined ? toRestPath('silences') : undefined
   const { data, error } = useQuery<{ silences: SilenceJson[] }>(url, POLL_INTERVAL_MS, false)
-  // An outdated list would promise quiet that may have ended.
+  // An outdated list would show a silence that may have ended.
   return (!error && data?.silences) || NONE
 }
 
-export const coversWholeNode = (rule: SilenceJson['rule']): boolean =>
+export const matchesWholeNode = (rule: SilenceJson['rule']): boolean =>
   Object.keys(rule).every((key) => key === 'hostname')
 
 /** Returns the label of each node with an active silence. */
 export function labelSilencedNodes(silences: readonly SilenceJson[]): Map<string, string> {
   const labels = new Map<string, string>()
   for (const { state, rule, hostnames } of silences) {
-    const isWhole = coversWholeNode(rule)
+    const isWhole = matchesWholeNode(rule)
     // A silence of an event type is about no node in particular.
     if (state !== 'active' || (!isWhole && rule.hostname === undefined)) continue
     for (const name of hostnames)

@@ -34,7 +34,7 @@ type UnstampedEntry = Omit<AuditEvent, 'result'> & Pick<AuditEntry, 'result'>
 /** The longest time that a command waits for its entry to be replicated. */
 const DELIVERY_WAIT_MS = 500
 /** Deliveries fail briefly during formation and failover. Only a longer failure is logged. */
-const QUIET_FAILURE_MS = 15_000
+const FAILURE_GRACE_MS = 15_000
 
 /** Resolves once a majority has the entries on disk. The master ignores those that it already has. */
 type AuditStoreWriter = (entries: readonly SpooledAuditEntry[]) => Promise<unknown>
@@ -193,7 +193,7 @@ class AuditDelivery {
 
   private reportFailure(problem: string): void {
     this.failure ??= { sinceMs: performance.now(), isLogged: false }
-    if (this.failure.isLogged || performance.now() - this.failure.sinceMs < QUIET_FAILURE_MS) return
+    if (this.failure.isLogged || performance.now() - this.failure.sinceMs < FAILURE_GRACE_MS) return
     this.failure.isLogged = true
     this.log.warning(`audit entries are kept on this server until the cluster can store them: ${problem}`)
   }

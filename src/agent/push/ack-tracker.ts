@@ -72,7 +72,7 @@ export class AckTracker {
 
   /**
    * A majority is enough for a power loss, but Sentinel can promote the third server, and a single server can
-   * be restored from a backup. The minimum retention covers both.
+   * be restored from a backup. The minimum retention allows for both.
    */
   private isSafe({ time, marker }: Checkpoint, now: number): boolean {
     const isOld = now - time > MIN_RETENTION_MS

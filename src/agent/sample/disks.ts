@@ -43,7 +43,7 @@ export class DiskMeter {
       const { name, mountPoint, isReadOnly, isAborted, isOnDisk } = filesystem
       const shouldBeWritable = fstab.get(mountPoint) ?? this.wasWritable.get(toKey(filesystem)) === true
       const hasFailed = isAborted || (isReadOnly && shouldBeWritable)
-      // A read-only tmpfs only covers a directory.
+      // A read-only tmpfs only hides a directory.
       if (isReadOnly && !isOnDisk && !hasFailed) return []
       const usage = attempt(() => measureUsage(filesystem), undefined)
       if (usage) return { name, mountPoint, ...usage, ...(isReadOnly && { isReadOnly }), hasFailed }

@@ -185,7 +185,7 @@ const badRequest = {
   ),
 }
 
-/** Nodes of every release print these messages as they are, so each covers all of them. */
+/** Nodes of every release print these messages as they are, so each must suit all of them. */
 const unauthorized = {
   'reader-not-enrolled': defineMessage(
     { address: safeNameSchema },

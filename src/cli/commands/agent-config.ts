@@ -280,19 +280,19 @@ async function updateServers(
   const status = hasNetqd
     ? await runWithProgress(io, 'Restarting netqd', () => services.restart('netqd'))
     : EXIT_STATUS.success
-  return status | (await reportEffectiveServers(paths, desired, { quiet: hasNetqd, changed }, context))
+  return status | (await reportEffectiveServers(paths, desired, { omitsMatch: hasNetqd, changed }, context))
 }
 
 /**
  * Prints the servers that the agent will use. They differ from the desired ones if a drop-in file overrides
  * netq.yml.
- * @param options `quiet`: print nothing if they match, because the NetQ 1.2 HA guide shows only the netqd
- *   restart; `changed`: whether netq.yml was modified
+ * @param options `omitsMatch`: print nothing if they match, because the NetQ 1.2 HA guide shows only the
+ *   netqd restart; `changed`: whether netq.yml was modified
  */
 async function reportEffectiveServers(
   paths: InstallPaths,
   desired: AgentServers,
-  { quiet, changed }: Readonly<Record<'quiet' | 'changed', boolean>>,
+  { omitsMatch, changed }: Readonly<Record<'omitsMatch' | 'changed', boolean>>,
   { io }: CommandContext,
 ): Promise<number> {
   let agent: AgentConfig
@@ -306,7 +306,7 @@ async function reportEffectiveServers(
     agent.servers.join() === (desired.servers ?? ['127.0.0.1']).join() &&
     agent.port === (desired.port ?? 6379) &&
     agent.vrf === (desired.vrf ?? 'default')
-  if (isEffective && quiet) return EXIT_STATUS.success
+  if (isEffective && omitsMatch) return EXIT_STATUS.success
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   const servers = agent.servers.join(', ')

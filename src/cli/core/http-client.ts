@@ -26,7 +26,7 @@ export class DaemonConnectError extends Error {
   }
 }
 
-/** Timeout after a `102 Processing` response. It covers the 55 s that netqd allows a queued query. */
+/** Timeout after a `102 Processing` response. It exceeds the 55 s that netqd allows a queued query. */
 const PROCESSING_TIMEOUT_MS = 60_000
 
 /**

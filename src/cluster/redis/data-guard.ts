@@ -188,7 +188,7 @@ export class RedisDataGuard {
     if (!archive || !intactUntil || intactUntil <= (await this.redis.readHeartbeatMs())) return {}
     await this.redis.stop()
     moveDataFromArchive(this.paths, archive)
-    // The argument covers files without a synced position.
+    // The argument is for files without a synced position.
     return this.inspect(true)
   }
 

@@ -16,7 +16,7 @@ const FLUSH_INTERVAL_MS = 1000
 /** Time for Redis to receive and write the data. It postpones a write for up to 2 s on a busy disk. */
 const WRITE_TIMEOUT_MS = 2500
 /** Flushes fail briefly during formation and failover. Only a longer failure is logged. */
-const QUIET_FAILURE_MS = 15_000
+const FAILURE_GRACE_MS = 15_000
 /** A server that has not been flushed for this long verifies its files by itself. */
 const MAX_UNVERIFIED_MS = 3000
 
@@ -119,7 +119,7 @@ export class DiskFlusher {
     } catch (error) {
       const isExplained = listPeers().some((ip) => !seemsToFlush(findReport(ip)))
       unsaved.setPeerProblem(isExplained ? undefined : errorMessage(error))
-      if (performance.now() - this.lastSuccessAt > QUIET_FAILURE_MS) throw error
+      if (performance.now() - this.lastSuccessAt > FAILURE_GRACE_MS) throw error
     }
     return FLUSH_INTERVAL_MS
   }

@@ -3,7 +3,7 @@ import { AofFlushError, type FlushFailureKind } from '../../store/aof/flush-erro
 import type { ServerReport, UnsavedData } from '../definitions/server-report.ts'
 
 /** A busy disk can delay flushes for seconds. Only a longer delay is reported. */
-const QUIET_STALL_MS = 10_000
+const STALL_GRACE_MS = 10_000
 /** From then on an operator must act. */
 const LASTING_FAILURE_MS = 20_000
 /** Rewriting a gigabyte takes about 10 s. */
@@ -96,7 +96,7 @@ export class UnsavedDataTracker {
 
   private describe(hasRewriteFailed: boolean): UnsavedData | undefined {
     const { kind, problem } = this.failure ?? HANGING_FLUSH
-    if (kind === 'stalled' && this.unsavedMs < QUIET_STALL_MS)
+    if (kind === 'stalled' && this.unsavedMs < STALL_GRACE_MS)
       return this.peerProblemMs < LASTING_FAILURE_MS
         ? undefined
         : { problem: this.peerProblem!, isLasting: true }

@@ -48,14 +48,14 @@ export async function readSensors(
   await catalog.discover(mib)
   await catalog.refresh(mib)
   for (const [source, rows] of Map.groupBy(catalog.rows, (row) => row.source)) {
-    const isCovered = parts
+    const hasOtherSource = parts
       .slice(1)
       .some(
         (part) =>
           part.rows.some(({ type }) => type === source.type) ||
           (!source.state && part.samples.some(({ quantity }) => quantity === QUANTITIES[source.type])),
       )
-    if (!(source.fallback && isCovered)) parts.push(parseSource(catalog, rows))
+    if (!(source.fallback && hasOtherSource)) parts.push(parseSource(catalog, rows))
   }
   // Several entries may describe one sensor.
   const rows = [

@@ -75,9 +75,9 @@ export class AlertRouter {
       sent ? isWorse : update !== undefined || getSeverityRank(alert.severity) > getSeverityRank(known)
     if (open.length === 0 || (acknowledgedSeverity && !isWorseThan(acknowledgedSeverity))) return undefined
     const severity = sent && !isEscalation ? sent.severity : alert.severity
-    const silenced = request.isPlanned || this.isCovered(faults, fixedSeverity)
+    const silenced = request.isPlanned || this.areFaultsSilenced(faults, fixedSeverity)
     if (silenced && last) return undefined
-    const own = faults.filter((views) => silenced || !this.isCovered([views], fixedSeverity)).flat()
+    const own = faults.filter((views) => silenced || !this.areFaultsSilenced([views], fixedSeverity)).flat()
     const effects = open.filter((condition) => condition.scope !== 'path' && !this.isSilenced(condition))
     const locations = [...own, ...effects, ...own.flatMap(listShutPort)]
     // A filter for exactly ERROR must still match an alert that its impact has made CRITICAL.
@@ -101,14 +101,14 @@ export class AlertRouter {
   }
 
   /**
-   * Returns true if silences cover all faults of an alert, and so their effects.
-   * @param severity that of the worst effect: a silence for warnings does not cover their outage
+   * Returns true if silences match all faults of an alert, and so their effects.
+   * @param severity that of the worst effect: a silence for warnings does not match their outage
    */
-  isCovered(faults: Faults, severity?: Severity): boolean {
-    const covers = (view: AlertCondition) =>
+  areFaultsSilenced(faults: Faults, severity?: Severity): boolean {
+    const isMatched = (view: AlertCondition) =>
       this.isSilenced(view) &&
       (!severity || severity === view.severity || this.isSilenced({ ...view, severity }))
-    return faults.every((views) => views.some(covers))
+    return faults.every((views) => views.some(isMatched))
   }
 
   isSilenced(condition: AlertCondition): boolean {
@@ -134,7 +134,7 @@ export class AlertRouter {
       nodes.length > 0 && nodes.every((hostname) => matches({ hostname, message }))
     // The node blamed for a missing route may be only one of those that lack it.
     if (gap) return matchesAll(gap.origins) || matchesAll(gap.nodes)
-    // A silence at one end of a cable or a session also covers what the other end reports about it.
+    // A silence at one end of a cable or a session also matches what the other end reports about it.
     const far =
       peer === undefined || kind === 'drop' ? [] : [{ hostname: peer, interface: peerInterface, message }]
     return (

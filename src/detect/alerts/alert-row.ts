@@ -95,7 +95,7 @@ function findPlannedNode(
 
 /**
  * Returns true if an alert is the result of a change on a silenced node. One that a silence has held back
- * also stays quiet while its node is being removed, which takes the node's labels and so may end the silence.
+ * also stays silenced while its node is being removed, which takes its labels and so may end the silence.
  */
 export function isPlannedWork(
   alert: StoredAlert,
@@ -158,7 +158,9 @@ export function describeAlert(
   const isPlausible = cause && (faults[0]![0]!.scope !== 'node' || cause.hostname === hostname)
   const isPlanned = isPlannedWork(alert, members, context, impact.fixedSeverity)
   const isUnsent =
-    alert.notification?.silenced && !isPlanned && !context.router.isCovered(faults, impact.fixedSeverity)
+    alert.notification?.silenced &&
+    !isPlanned &&
+    !context.router.areFaultsSilenced(faults, impact.fixedSeverity)
   const isCorrected =
     !alert.summary.startsWith(subject.title) &&
     members.some(

@@ -31,7 +31,8 @@ export interface TableContext extends LagContext {
   hasAgent(hostname: string): boolean
   /** Returns true for a member of a firing alert, and for an accepted one. */
   isPlaced(member: TrackedCondition): boolean
-  isQuiet(member: TrackedCondition): boolean
+  /** Returns true if the member is silenced itself, or its alert was silenced or accepted. */
+  isExemptFromPaging(member: TrackedCondition): boolean
   isNodeSilenced(hostname: string): boolean
 }
 
@@ -96,7 +97,7 @@ export class ConditionTable {
       )
         this.put({ ...member, isHostOff: true })
 
-    const edges = listFailedEdges(this.members.values(), graph, context.isQuiet, now)
+    const edges = listFailedEdges(this.members.values(), graph, context.isExemptFromPaging, now)
     const gaps = new Map(reported.filter(isDerived).map((gap) => [gap.key, gap]))
     const loopbacks = [...gaps.values()].flatMap(({ diagnosis }) =>
       diagnosis!.kind === 'loopback-gap' ? diagnosis!.gap! : [],
@@ -146,7 +147,7 @@ export class ConditionTable {
     const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).gap?.target)
     const findPagedSince = (part: AlertCondition) => {
       const member = this.members.get(formatConditionId(part))!
-      return context.isPlaced(member) && !context.isQuiet(member) ? member.detectedAt : undefined
+      return context.isPlaced(member) && !context.isExemptFromPaging(member) ? member.detectedAt : undefined
     }
     const gapContext = { ...context, findPagedSince }
     for (const gap of gaps)

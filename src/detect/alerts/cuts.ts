@@ -17,7 +17,7 @@ export interface FailedEdge {
   /** True if every cable between the two is down, or passes nothing. */
   readonly isSevered: boolean
   /** True if it is silenced or accepted. */
-  readonly isQuiet: boolean
+  readonly isExemptFromPaging: boolean
 }
 
 /** The failed edges that lie between two nodes. */
@@ -40,7 +40,7 @@ const isCableDead = (member: TrackedCondition): boolean =>
 export function listFailedEdges(
   members: Iterable<TrackedCondition>,
   graph: NetworkGraph,
-  isQuiet: (member: TrackedCondition) => boolean,
+  isExemptFromPaging: (member: TrackedCondition) => boolean,
   now: number,
 ): FailedEdge[] {
   const isFresh = ({ detectedAt, clearedAt = detectedAt }: TrackedCondition) =>
@@ -71,7 +71,7 @@ export function listFailedEdges(
         ({ detectedAt }) => now - detectedAt <= CONVERGENCE_MS + getMaxLagMs('tables'),
       ),
       isSevered: downPorts.length > 0 && !hasOtherCable,
-      isQuiet: own.every(isQuiet),
+      isExemptFromPaging: own.every(isExemptFromPaging),
     }
   })
 }
@@ -246,7 +246,9 @@ export class CutFinder {
 
 function toCut(edges: readonly FailedEdge[], isCertain = false): Cut {
   return {
-    edges: edges.toSorted((a, b) => Number(a.isQuiet) - Number(b.isQuiet) || b.failedAt - a.failedAt),
+    edges: edges.toSorted(
+      (a, b) => Number(a.isExemptFromPaging) - Number(b.isExemptFromPaging) || b.failedAt - a.failedAt,
+    ),
     explainsNewLoss: isCertain || edges.some(({ isFresh }) => isFresh),
   }
 }

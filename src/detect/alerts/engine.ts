@@ -182,7 +182,7 @@ export class AlertEngine {
       findCause: (id) => causes.getCause('alert', id),
       isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
       findSuspect: (id) => causes.getSuspect(id),
-      // The cause decides whether a silence covers the alert.
+      // The cause decides whether a silence applies to the alert.
       isSearching: (id) => causes.isRunning(id) || (router.hasSilences && causes.isQueued(id)),
       removedNodes: events.takeRemovedHosts(),
     })

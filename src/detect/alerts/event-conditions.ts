@@ -2,7 +2,7 @@ import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { isCoveredByAlerts } from '../definitions/alerts/alert-event.ts'
+import { isReplacedByAlerts } from '../definitions/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../definitions/alerts/condition.ts'
 import {
   type Diagnosis,
@@ -86,7 +86,7 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
     diagnosis: diagnoseEvent(type, scope, change, after ?? before ?? {}),
     ...(name !== undefined && { interface: name }),
     ...(peer !== undefined && { peer }),
-    ...(!isCoveredByAlerts(event) && { isSentAsEvent: true }),
+    ...(!isReplacedByAlerts(event) && { isSentAsEvent: true }),
     evidence: { table: change.table, key: change.key, ...(row && { row }), isRemoval },
   }
 }
@@ -175,7 +175,7 @@ function getScope({ type, hostname }: EventWithoutId, { key }: LoggedChange, ser
 
 /**
  * Returns true if a row still shows a condition. An agent's row does if the change from the last good row to
- * it would raise the event again, which also covers a row that was removed and returns. A row of the servers
+ * it would raise the event again, as it would for a row that was removed and returns. A row of the servers
  * has states that prove nothing, such as Waiting, so it does until the change to it is a recovery.
  */
 export function isStillFailing(

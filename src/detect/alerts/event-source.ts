@@ -101,7 +101,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       isLastPage = page.isLastPage
       this.hasMore = !isLastPage
     }
-    // Comparing every condition with its row covers a restore and a trimmed log.
+    // Comparing every condition with its row handles a restore and a trimmed log.
     const isVerifyDue = started - this.verifiedAt >= STABLE_MS
     if (isVerifyDue || this.unlocated.size > 0) this.hosts = new Set(await store.readHosts())
     // Restored rows are old, until the agents have sent their state again.

@@ -38,9 +38,9 @@ export function splitGap(
     for (const cut of [cuts.findToOrigins(node, gap), atOrigins]) {
       if (!cut) continue
       const kept = cut.edges.find(({ id }) => id === earlier.get(node)?.cutBy)
-      // A silence does not cover a loss that also takes a fault outside it.
-      const lasting = kept?.isQuiet ? cuts.withoutRepaired().findToOrigins(node, gap) : undefined
-      if (kept) return (lasting?.edges.find((edge) => !edge.isQuiet) ?? kept).id
+      // A silence does not apply to a loss that also takes a fault outside it.
+      const lasting = kept?.isExemptFromPaging ? cuts.withoutRepaired().findToOrigins(node, gap) : undefined
+      if (kept) return (lasting?.edges.find((edge) => !edge.isExemptFromPaging) ?? kept).id
       if (isExplainedBy(node, cut)) return cut.edges[0]!.id
     }
     return undefined
@@ -54,10 +54,10 @@ export function splitGap(
     const cut = followLastPaths(node)
     if (!cut || !isExplainedBy(node, cut)) return undefined
     // The cables leave a detour, which another fault may have broken. A silence must not hide that.
-    const mayBeQuiet = () =>
+    const mayBeSilenced = () =>
       cuts.graph.isIncidental({ ...loss, from: [node, ...otherSources] }) ||
       [[node], gap.origins].some((nodes) => nodes.length > 0 && nodes.every(context.isNodeSilenced))
-    return !cut.edges[0]!.isQuiet || mayBeQuiet() ? cut.edges[0]!.id : undefined
+    return !cut.edges[0]!.isExemptFromPaging || mayBeSilenced() ? cut.edges[0]!.id : undefined
   }
   const byCables = new Map(gap.nodes.map((node) => [node, findByCables(node)]))
   // An edge that fails after a loss has paged did not cause it, and would page for it again.
@@ -71,7 +71,7 @@ export function splitGap(
   }
   const byEdge = Map.groupBy(gap.nodes, (node) => keepPaged(node, byCables.get(node) ?? findByPaths(node)))
   // If the route is also missing for another reason, a repair under a silence will not bring it back.
-  if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isQuiet))
+  if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isExemptFromPaging))
     return splitGap(whole, previous, cuts.withoutRepaired(), context)
   return [...byEdge].map(([cutBy, nodes]) => {
     const others = new Set(gap.nodes).difference(new Set(nodes))

@@ -44,13 +44,13 @@ export interface GroupingContext extends LagContext {
   readonly cuts: CutFinder
   readonly router: AlertRouter
   /** Returns true if a firing alert is silenced, or was accepted. */
-  isQuiet(alertId: string): boolean
+  isSilencedOrAccepted(alertId: string): boolean
 }
 
 /** A firing alert, or a new one. */
 interface Group {
   readonly alertId?: string
-  readonly isQuiet: boolean
+  readonly isSilencedOrAccepted: boolean
   /** Only those that this grouping has added. */
   readonly members: TrackedCondition[]
   /** The new groups that are the same mistake. */
@@ -96,7 +96,12 @@ export class CauseGrouper {
   constructor(members: readonly TrackedCondition[], context: GroupingContext) {
     this.context = context
     for (const [alertId, own] of Map.groupBy(members, (member) => member.alertId)) {
-      const group = { alertId, isQuiet: context.isQuiet(alertId), members: [], twins: [] }
+      const group = {
+        alertId,
+        isSilencedOrAccepted: context.isSilencedOrAccepted(alertId),
+        members: [],
+        twins: [],
+      }
       for (const member of own)
         this.add({ member, group, causes: member.causes ?? listObjects(member.condition) })
     }
@@ -123,7 +128,9 @@ export class CauseGrouper {
   /** Moves an effect whose fault has ended to another alert, whose fault goes on and explains it too. */
   adopt(member: TrackedCondition): TrackedCondition | undefined {
     const fault = this.toFault([member])
-    const doubtful = this.find('impairs', fault.listKeys('suspects')).filter(({ group }) => !group.isQuiet)
+    const doubtful = this.find('impairs', fault.listKeys('suspects')).filter(
+      ({ group }) => !group.isSilencedOrAccepted,
+    )
     const cause = [...this.listCertainCauses(fault), ...doubtful].find(
       (other) =>
         other.member.alertId !== member.alertId &&
@@ -149,7 +156,7 @@ export class CauseGrouper {
       choose(this.listLikelyCauses(fault).filter(isCurrent))
     if (cause) return this.join(fault, cause.group, cause.causes)
     const twins = this.find('twins', fault.listKeys('twins')).filter(
-      (other) => other.group.isQuiet === fault.isSilenced && this.beginsWith(fault, other),
+      (other) => other.group.isSilencedOrAccepted === fault.isSilenced && this.beginsWith(fault, other),
     )
     // A polled table can show a fault after its effects have paged.
     const effects = this.find('suspects', fault.listKeys('impairs')).concat(this.listSymptoms(fault))
@@ -160,7 +167,7 @@ export class CauseGrouper {
     const sign = this.findEarlierSign(fault)
     if (sign) return this.join(fault, sign.group)
     return this.join(fault, {
-      isQuiet: fault.isSilenced,
+      isSilencedOrAccepted: fault.isSilenced,
       members: [],
       twins: twins.map(({ group }) => group),
     })
@@ -173,7 +180,7 @@ export class CauseGrouper {
     const breaks = fault.listKeys('breaks')
     return this.find('paged', ['']).find(
       ({ member, group }) =>
-        (!group.isQuiet || fault.isSilenced) &&
+        (!group.isSilencedOrAccepted || fault.isSilenced) &&
         fault.detectedAt - member.detectedAt <= ONSET_MS &&
         isEarlierSign(member.condition, views, breaks, this.context.cuts),
     )
@@ -198,7 +205,7 @@ export class CauseGrouper {
       ...(relate(condition, this.context.cuts).suspects ?? []),
     ])
     return [...new Map(suspects)].flatMap(([key, node]) => {
-      const isCovered = () =>
+      const mayBeSilenced = () =>
         fault.isSilenced || (node !== undefined && this.context.router.isNodeSilenced(node))
       return this.find('impairs', [key]).filter(
         (other) =>
@@ -206,7 +213,7 @@ export class CauseGrouper {
           this.beginsWith(fault, other) &&
           !isAftermath(other, fault) &&
           !isTakenOver(other, fault) &&
-          (!other.group.isQuiet || isCovered()),
+          (!other.group.isSilencedOrAccepted || mayBeSilenced()),
       )
     })
   }
@@ -225,7 +232,7 @@ export class CauseGrouper {
     const { member, group } = effect
     const mayBeLate =
       POLLED_KINDS.includes(fault.kind) || (fault.kind === 'drop' && getKind(member) === 'probe')
-    if (!mayBeLate || (group.isQuiet && !fault.isSilenced)) return false
+    if (!mayBeLate || (group.isSilencedOrAccepted && !fault.isSilenced)) return false
     // A second fault can add a view of a route that was lost before, so the oldest view counts.
     const views = this.find('objects', listObjects(member.condition)).filter((view) => isOpen(view.member))
     const lostAt = Math.min(member.detectedAt, ...views.map((view) => view.member.detectedAt))
@@ -265,7 +272,9 @@ export class CauseGrouper {
     const mistakes = connect(created, ([group]) => [group, ...group.twins]).map((parts) => {
       const { condition } = parts[0]![1].members[0]!
       const audience =
-        condition.scope === 'local' ? this.context.router.getRoutingKey(condition) : parts[0]![0].isQuiet
+        condition.scope === 'local'
+          ? this.context.router.getRoutingKey(condition)
+          : parts[0]![0].isSilencedOrAccepted
       const keys = new Set(parts.flatMap(([, fault]) => fault.listKeys('bursts')))
       const views = parts[0]![1].members.map(
         (member) => relate(member.condition, this.context.cuts).minBurst ?? 2,

@@ -12,7 +12,7 @@ export interface SuspectedChange {
 
 /**
  * Returns true if a change on another node explains the faults of an alert so well that a silence of that
- * node may cover them. The search for a cause can be wrong, so a loss needs a second sign.
+ * node may apply to them. The search for a cause can be wrong, so a loss needs a second sign.
  * @param faults the views of each of the alert's own faults
  */
 export function areSymptomsOf(
@@ -23,8 +23,8 @@ export function areSymptomsOf(
   const dependents = graph.findDependents(hostname)
   // The graph lacks the cables that are down, and a node may depend on this one only because of those.
   const hasLostDetour = edges.some(
-    ({ ends, isOpen, isQuiet }) =>
-      isOpen && !isQuiet && ends.some((node) => dependents.has(node)) && !ends.includes(hostname),
+    ({ ends, isOpen, isExemptFromPaging }) =>
+      isOpen && !isExemptFromPaging && ends.some((node) => dependents.has(node)) && !ends.includes(hostname),
   )
   const areBehind = (nodes: readonly string[]) =>
     !hasLostDetour && nodes.length > 0 && nodes.every((node) => dependents.has(node))

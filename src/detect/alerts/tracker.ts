@@ -105,13 +105,15 @@ export class AlertTracker {
     if (removedNodes?.size)
       for (const member of listAboutNodes(this.conditions.list(), removedNodes))
         this.conditions.put({ ...member, removedAt: now })
-    const paged = this.conditions.list().filter((member) => isOpen(member) && !this.isQuiet(member.alertId))
+    const paged = this.conditions
+      .list()
+      .filter((member) => isOpen(member) && !this.isPageWithheld(member.alertId))
     const cuts = this.conditions.update(sources, {
       ...inputs,
       isPlaced: (member) => this.isPlaced(member),
       isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
-      isQuiet: (member) =>
-        router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
+      isExemptFromPaging: (member) =>
+        router.isSilenced(member.condition) || (this.isPlaced(member) && this.isPageWithheld(member.alertId)),
     })
     const context = {
       ...inputs,
@@ -151,7 +153,9 @@ export class AlertTracker {
     const members = this.conditions.list()
     const lasting = new Set(
       members.flatMap(({ alertId, condition, isOriginal, clearedAt = now }) =>
-        isOriginal && now - clearedAt < STABLE_MS && !this.isQuiet(alertId) ? listObjects(condition) : [],
+        isOriginal && now - clearedAt < STABLE_MS && !this.isPageWithheld(alertId)
+          ? listObjects(condition)
+          : [],
       ),
     )
     for (const member of members.filter(isOpen)) {
@@ -182,22 +186,24 @@ export class AlertTracker {
     const { now } = context
     const firing = this.conditions.list().filter(({ alertId }) => this.isFiring(alertId))
     const byAlert = [...Map.groupBy(firing, ({ alertId }) => alertId)]
-    const covered = new Set(
-      byAlert.flatMap(([id, members]) => (this.isCovered(this.alerts.get(id)!, members, context) ? id : [])),
+    const silenced = new Set(
+      byAlert.flatMap(([id, members]) =>
+        this.isSilencedOrPlanned(this.alerts.get(id)!, members, context) ? id : [],
+      ),
     )
     // What is still broken at the end of a silence pages under its own name, not that of a fault that is
     // over.
-    const isUnsilenced = (id: string) => this.isFiring(id) && this.isQuiet(id) && !covered.has(id)
+    const hasSilenceEnded = (id: string) => this.isFiring(id) && this.isPageWithheld(id) && !silenced.has(id)
     const orphans = byAlert.flatMap(([id, members]) =>
-      this.releaseLeftovers(members, isUnsilenced(id) ? 0 : LEFTOVER_MS, now),
+      this.releaseLeftovers(members, hasSilenceEnded(id) ? 0 : LEFTOVER_MS, now),
     )
     const byPlacement = Map.groupBy(this.conditions.list(), (member) => this.isPlaced(member))
     const placed = byPlacement.get(true) ?? []
     const loose = byPlacement.get(false) ?? []
     if (loose.length + orphans.length === 0) return
-    const explaining = placed.filter((member) => isOpen(member) || !isUnsilenced(member.alertId))
-    const isQuiet = (id: string) => !this.isFiring(id) || covered.has(id)
-    const grouper = new CauseGrouper(explaining, { ...context, isQuiet })
+    const explaining = placed.filter((member) => isOpen(member) || !hasSilenceEnded(member.alertId))
+    const isSilencedOrAccepted = (id: string) => !this.isFiring(id) || silenced.has(id)
+    const grouper = new CauseGrouper(explaining, { ...context, isSilencedOrAccepted })
     const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
     const { joined, groups } = grouper.group(loose)
     for (const member of [...adopted, ...joined])
@@ -288,7 +294,7 @@ export class AlertTracker {
     for (const member of byReadiness.get(false) ?? []) this.conditions.put({ ...member, alertId: '' })
     const own = byReadiness.get(true)!
     // Planned work is no flapping.
-    const recurrence = this.isCovered(alert, own, context)
+    const recurrence = this.isSilencedOrPlanned(alert, own, context)
       ? undefined
       : this.pastFaults.recall(identifyFault(own, context.findCause(alert.id)), now)
     const fired: StoredAlert = { ...alert, state: 'firing', firedAt: now, ...(recurrence && { recurrence }) }
@@ -375,12 +381,12 @@ export class AlertTracker {
     return !member.condition.forMs && now - this.loadedAt >= REFRESH_MS
   }
 
-  private isCovered(
+  private isSilencedOrPlanned(
     alert: StoredAlert,
     members: readonly TrackedCondition[],
     context: TrackerContext,
   ): boolean {
-    return context.router.isCovered(listOwnFaults(members)) || isPlannedWork(alert, members, context)
+    return context.router.areFaultsSilenced(listOwnFaults(members)) || isPlannedWork(alert, members, context)
   }
 
   private isFiring(id: string): boolean {
@@ -392,7 +398,7 @@ export class AlertTracker {
   }
 
   /** Returns true if a silence has held the alert back, or an operator has accepted it. */
-  private isQuiet(id: string): boolean {
+  private isPageWithheld(id: string): boolean {
     return !this.isFiring(id) || this.alerts.get(id)!.notification?.silenced === true
   }
 

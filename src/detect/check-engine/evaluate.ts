@@ -87,7 +87,7 @@ export interface CheckResult {
 /** Returns true if the test with this number should run. */
 export type TestSelector = (number: number) => boolean
 
-/** Returns the name of the suppression that covers a failure, if any. */
+/** Returns the name of the suppression that matches a failure, if any. */
 export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
 /** Evaluates the selected tests of a check on the given hosts. */

@@ -27,7 +27,7 @@ export class SuppressionFilter {
       if (!rule.matches(failure, test)) continue
       const counted = this.counts.get(rule.name) ?? { suppressed: 0, changed: 0 }
       this.counts.set(rule.name, counted)
-      // A suppression without an end time covers only failures that have not changed since it was created.
+      // A suppression without an end time matches only failures that have not changed since it was created.
       const hasChanged = rule.until === undefined && (failure.since ?? 0) > rule.created
       counted[hasChanged ? 'changed' : 'suppressed'] += 1
       if (!hasChanged) suppressedBy ??= rule.name
@@ -43,7 +43,7 @@ export class SuppressionFilter {
     const isUndecided = ({ hostname = '*', tests }: CheckSuppression) =>
       result === undefined ||
       result.unknownByTest.some((finding) => compileHostMatcher(hostname, this.nodes)(finding.hostname)) ||
-      result.tests.some(({ number, verdict }) => verdict === 'skipped' && coversTest(tests, number))
+      result.tests.some(({ number, verdict }) => verdict === 'skipped' && includesTest(tests, number))
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isUndecided(rule),
     )
@@ -55,7 +55,7 @@ export class SuppressionFilter {
   }
 }
 
-const coversTest = (tests: string | undefined, test: number) =>
+const includesTest = (tests: string | undefined, test: number) =>
   tests === undefined || isInRanges(tests.split(','), test)
 
 type FailureMatcher = (failure: CheckFinding, test: number) => boolean
@@ -64,7 +64,7 @@ function compileMatcher({ tests, hostname, about }: CheckSuppression, nodes: Lab
   const matchesHost = hostname === undefined ? () => true : compileHostMatcher(hostname, nodes)
   const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
   return (failure, test) =>
-    coversTest(tests, test) &&
+    includesTest(tests, test) &&
     matchesHost(failure.hostname) &&
     matchesSubject({ ...failure.about, reason: failure.reason })
 }

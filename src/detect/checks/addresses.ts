@@ -202,7 +202,7 @@ const toSubject = (row: Row) => ({
   interface: `${row.interface}`,
 })
 
-/** Returns a test for the addresses that an `anycast` rule covers. */
+/** Returns a test for the addresses that an `anycast` rule matches. */
 function createDeclaredAnycastMatcher(rules: readonly IntentRule[]): (row: Row) => boolean {
   const toNetworkKey = (prefix: IpPrefix, vrf: unknown) =>
     `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length} ${vrf}`

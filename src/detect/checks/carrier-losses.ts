@@ -87,7 +87,7 @@ function staysUp({ before = '', after = '' }: RowTransition): boolean {
 function classifySpans(spans: readonly DownSpan[], bootTime = Number.NEGATIVE_INFINITY): CarrierLoss[] {
   const losses: CarrierLoss[] = []
   let startedAt = Number.NEGATIVE_INFINITY
-  let excusedCount = 0
+  let startupBounceCount = 0
   for (const { start, end, isFailure } of spans.toSorted((a, b) => a.start - b.start)) {
     const durationMs = (end ?? Number.POSITIVE_INFINITY) - start
     const latestStart = Math.max(
@@ -96,13 +96,14 @@ function classifySpans(spans: readonly DownSpan[], bootTime = Number.NEGATIVE_IN
     )
     if (latestStart > startedAt) {
       startedAt = latestStart
-      excusedCount = 0
+      startupBounceCount = 0
     }
     if (!isFailure) continue
     const isBrief = durationMs <= BOUNCE_MS
-    const isExcused = isBrief && start - startedAt <= AFTERMATH_MS && excusedCount < MAX_STARTUP_BOUNCES
-    if (isExcused) excusedCount++
-    losses.push({ time: start, isBounce: isBrief && !isExcused })
+    const isStartupBounce =
+      isBrief && start - startedAt <= AFTERMATH_MS && startupBounceCount < MAX_STARTUP_BOUNCES
+    if (isStartupBounce) startupBounceCount++
+    losses.push({ time: start, isBounce: isBrief && !isStartupBounce })
   }
   return losses
 }

@@ -24,7 +24,7 @@ type Problem = ReportedProblem
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 /** A larger skew makes displayed timestamps unreliable. */
 const MAX_CLOCK_SKEW_MS = 5000
-/** Covers the duration of a backup and its 5-minute timer. */
+/** Allows for the duration of a backup and its 5-minute timer. */
 const BACKUP_GRACE_MS = 15 * 60_000
 
 /** Checks the telemetry servers, using the reports that they exchange. */
@@ -125,7 +125,7 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
     return [isOverdue ? `no ${label} has ever completed` : { unknown: `first ${label} has not run yet` }]
   }
   const storeProblems = checkAge('backup', ({ last }) => last)
-  // The history is backed up only after the store, so one finding covers both.
+  // The history is backed up only after the store, so one finding reports both.
   if (storeProblems.length > 0 || !backups.history) return storeProblems
   return checkAge('history backup', ({ history }) => history?.last)
 }

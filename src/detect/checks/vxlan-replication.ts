@@ -42,10 +42,10 @@ const toVni = ({ vni }: Row) => String(vni)
 
 function listMissing(row: Row, { vteps, spokes }: Membership): string[] {
   const list = toListItems(row.replicationList)
-  const covered = new Set([row.vtepIp, ...list])
+  const listed = new Set([row.vtepIp, ...list])
   const own = spokes.get(String(row.vtepIp))
   const isApart = (vtep: string) => own && spokes.has(vtep) && areKeptApart(own, spokes.get(vtep)!)
-  const missing = [...vteps].filter((vtep) => !covered.has(vtep) && !isApart(vtep))
+  const missing = [...vteps].filter((vtep) => !listed.has(vtep) && !isApart(vtep))
   // A multicast group reaches all VTEPs.
   return missing.length > 0 && list.some(isMulticastGroup) ? [] : missing
 }

@@ -147,12 +147,12 @@ function listFindings(
     const byHost = Map.groupBy(alike, findHost)
     const hosts = [...byHost.keys()].filter((name) => name !== undefined).sort(naturalCompare)
     return hosts.slice(0, MAX_FINDINGS_PER_RULE).map((hostname, i): HostFinding => {
-      const covered = i === MAX_FINDINGS_PER_RULE - 1 ? hosts.slice(i) : [hostname]
+      const grouped = i === MAX_FINDINGS_PER_RULE - 1 ? hosts.slice(i) : [hostname]
       return [
         hostname,
         toRuleFinding(
           evaluated,
-          covered.flatMap((name) => byHost.get(name)!),
+          grouped.flatMap((name) => byHost.get(name)!),
           snapshot,
         ),
       ]

@@ -22,7 +22,7 @@ export class AcceptedFailures {
       .join()
   }
 
-  /** Returns the IDs of the alerts that cover a failure; none unless they cover all of it. */
+  /** Returns the IDs of the alerts that report a failure; none unless they report all of it. */
   listAlerts(check: string, finding: CheckFinding): string[] {
     // The test of silent agents has no conditions, because it repeats `check agents`.
     if (check === 'coverage' && !classifyFailure(check, finding))

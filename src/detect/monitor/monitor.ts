@@ -484,7 +484,7 @@ const listStatuses = (agents: readonly AgentRecord[], health: StoreHealth, at: n
     .map(({ status, deviceState }) => deviceState ?? status)
     .join()
 
-/** Lists the tests that `check all` runs on the nodes. Events cover the servers. */
+/** Lists the tests that `check all` runs on the nodes. Events report on the servers. */
 async function listTests(
   checks: readonly CheckDefinition[],
   sources: CheckSources,

@@ -202,7 +202,7 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
     examplePath: { from: nodes[0]!, to, vrf },
   }
   if (code === 'unknown') return { verdict: 'unknown', about, ...finding, ...(isPending && { isPending }) }
-  // The ID covers the prefixes and nodes, so that it cannot accept a loss that the operator has not seen.
+  // The ID hashes the prefixes and nodes, so that it cannot accept a loss that the operator has not seen.
   const lossId = formatLossId(`${code} ${problems.map((problem) => `${problem.key.text} ${problem.nodes}`)}`)
   const toSources = (hostname: string) =>
     code === 'discarded'

@@ -29,7 +29,7 @@ export class LearnedPairEvaluator {
   /** It stands for all targets of the round trip. */
   private readonly target: PairTarget
   /** The sources that `RequiredPairEvaluator` reports, as far as no gap hides their paths. */
-  private readonly covered: SourceSet
+  private readonly requiredSources: SourceSet
   /** The sources that are evaluated here, with the target's own. */
   private readonly attempted: SourceSet
   /** Those of them whose packets no router sees. */
@@ -46,17 +46,17 @@ export class LearnedPairEvaluator {
     this.trip = trip
     this.from = from
     this.target = trip.targets[0]!
-    this.covered = requirement?.sources ?? new SourceSet()
+    this.requiredSources = requirement?.sources ?? new SourceSet()
     this.attempted = hasGap
       ? learnable!
-      : learnable!.subtract(this.covered).addAll(this.recall('gap').remembered)
+      : learnable!.subtract(this.requiredSources).addAll(this.recall('gap').remembered)
     this.skipped = this.findSkipped()
     this.stopped = new SourceSet()
     this.gapped = new SourceSet()
   }
 
   evaluateRequests(): void {
-    const { context, target, covered } = this
+    const { context, target, requiredSources } = this
     const { expectation, requests } = this.trip
     const evaluated = this.attempted.subtract(this.skipped)
     /** By the end at which they leave: the sources that cross a gap, and those that then stop. */
@@ -79,12 +79,12 @@ export class LearnedPairEvaluator {
       else {
         crossing?.lost.addAll(sources)
         const isBeyondGap = gap !== undefined && gap !== end
-        this.report(end as FlowStop, isBeyondGap ? sources : sources.subtract(covered), sources)
+        this.report(end as FlowStop, isBeyondGap ? sources : sources.subtract(requiredSources), sources)
       }
     }
     for (const [end, { sources, lost }] of crossings) {
       this.gapped.addAll(sources.removeAll(lost))
-      this.reportExpected(end as FlowStop, sources.subtract(covered), this.recall())
+      this.reportExpected(end as FlowStop, sources.subtract(requiredSources), this.recall())
     }
     if (target.key.kind === 'outside') this.checkTranslations()
   }
@@ -113,7 +113,7 @@ export class LearnedPairEvaluator {
       else if (!isDoubtful)
         this.report(
           end as FlowStop,
-          verdict === 'dropped' ? sources : sources.subtract(this.covered),
+          verdict === 'dropped' ? sources : sources.subtract(this.requiredSources),
           sources,
           true,
         )
@@ -122,13 +122,13 @@ export class LearnedPairEvaluator {
 
   /** Counts the pairs, and tells the learner which of them work. */
   conclude(): void {
-    const { context, from, trip, covered, skipped } = this
+    const { context, from, trip, requiredSources, skipped } = this
     const working = this.collectArrivals(() => true).removeAll(this.stopped)
     const acrossGaps = this.recall('gap').remembered
     const checked = working.clone().addAll(this.recall().remembered).addAll(acrossGaps)
-    from.countPairs(context.tally, trip.targets, checked.removeAll(skipped).removeAll(covered))
+    from.countPairs(context.tally, trip.targets, checked.removeAll(skipped).removeAll(requiredSources))
     if (!context.observations) return
-    const verified = working.subtract(this.gapped).removeAll(covered)
+    const verified = working.subtract(this.gapped).removeAll(requiredSources)
     const crossing = working.intersect(this.gapped.clone().addAll(acrossGaps))
     const translated = this.target.key.kind === 'outside' ? this.findTranslated(working) : undefined
     const observe = (target: PairTarget, sources: SourceSet, kind?: 'gap' | 'nat') =>

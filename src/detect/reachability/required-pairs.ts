@@ -154,11 +154,12 @@ export class RequiredPairEvaluator {
       const sources = reply.sources.intersect(delivered)
       unanswered.addAll(sources)
       // `Expected Routes` watches the routes to loopbacks.
-      const isCovered = trip.expectation.requirement!.why === 'routers' && isGap(end.stop, context.snapshot)
+      const isReportedAsRoute =
+        trip.expectation.requirement!.why === 'routers' && isGap(end.stop, context.snapshot)
       const parts = isTranslated
         ? [[trip.targets, sources] as const]
         : this.removeMirrored(trip, reply, sources)
-      for (const [targets, members] of isCovered && !isTranslated ? [] : parts) {
+      for (const [targets, members] of isReportedAsRoute && !isTranslated ? [] : parts) {
         if (!context.baseline.includesReplies && !isCutShort) {
           const learned = memory.names.toNames(members.intersect(memory.remembered))
           for (const { key } of targets) context.mislearned?.push([key, learned])

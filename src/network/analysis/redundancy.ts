@@ -159,7 +159,7 @@ class RedundancyModel {
       )
       const found = edges.summarize(
         destination,
-        results.map((result) => excuseShortcut(result, snapshot, paths, ports)),
+        results.map((result) => discountShortcut(result, snapshot, paths, ports)),
       )
       this[found.dependent.size + found.unknown.length > 0 ? 'partial' : 'redundant'].set(outcome, found)
       return found
@@ -217,7 +217,7 @@ function listEdgeRouters(snapshot: NetworkState, { endpoints }: NetworkPaths): s
  * A cable between two leaves is preferred to the spines, but adding it takes no redundancy away. That is not
  * known if the far end, or the neighbor that both ends share, has no current data.
  */
-function excuseShortcut(
+function discountShortcut(
   result: Dependence,
   snapshot: NetworkState,
   { endpoints }: NetworkPaths,

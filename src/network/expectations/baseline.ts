@@ -379,7 +379,7 @@ const digestSources = memoizeByIdentity((sources: Loss[1]) =>
 )
 
 /**
- * Returns the ID with which an operator accepts a finding. It must cover every lost pair, or it could accept
+ * Returns the ID with which an operator accepts a finding. It must hash every lost pair, or it could accept
  * one that the operator has not seen.
  * @param losses the pairs that `subject` does not name, in any order
  */

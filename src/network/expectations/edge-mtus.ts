@@ -36,9 +36,10 @@ function listEdgePorts({ hosts, gateways }: EdgeMemory): Map<string, PortRef> {
 
 /** Returns one host for each subnet in which none has an agent. Its `interface` is that of its gateway. */
 export function sampleAgentlessHosts(edges: EdgeMemory, monitored: readonly HostEndpoint[]): HostEndpoint[] {
-  const covered = new Set(monitored.map(({ subnetText }) => subnetText))
+  const monitoredSubnets = new Set(monitored.map(({ subnetText }) => subnetText))
   const candidates = edges.hosts.filter(
-    ({ isCabled, subnet, gateways }) => isCabled && subnet && gateways.length > 0 && !covered.has(subnet),
+    ({ isCabled, subnet, gateways }) =>
+      isCabled && subnet && gateways.length > 0 && !monitoredSubnets.has(subnet),
   )
   return [...Map.groupBy(candidates, ({ vrf, subnet }) => `${vrf} ${subnet}`).values()].map(([host]) => {
     const { vrf, ip, subnet, gateways } = host!

@@ -34,7 +34,7 @@ export class ChangeTracker {
     const { hostnames } = snapshot
     const departed = [...seen.keys()].filter((name) => !snapshot.hasAgent(name))
     const changes = new Map(departed.map((hostname) => [hostname, new Set(tables)]))
-    const restated = new Set(departed)
+    const statusChanged = new Set(departed)
     const held = tables.map((table) => snapshot.identifyHeldTable(table))
     for (const hostname of hostnames) {
       const host =
@@ -43,7 +43,7 @@ export class ChangeTracker {
       const agent = snapshot.identifyAgent(hostname)
       if (host.agent !== agent) {
         changes.set(hostname, new Set(tables))
-        restated.add(hostname)
+        statusChanged.add(hostname)
       }
       host.agent = agent
       for (let i = 0; i < held.length; i++) {
@@ -55,19 +55,19 @@ export class ChangeTracker {
       }
     }
     if (changes.values().some((changed) => changed.has(lldpTable) || changed.has(linkTable)))
-      this.addCablingChanges(snapshot, changes, restated)
+      this.addCablingChanges(snapshot, changes, statusChanged)
     for (const hostname of departed) seen.delete(hostname)
     return changes
   }
 
   /**
    * A cable concerns both ends, and an ambiguous name can resolve differently after a change elsewhere.
-   * @param restated the hosts whose agents have changed their status
+   * @param statusChanged the hosts whose agents have changed their status
    */
   private addCablingChanges(
     snapshot: NetworkState,
     changes: Map<string, Set<Table>>,
-    restated: Set<string>,
+    statusChanged: Set<string>,
   ): void {
     const recabled = new Set<string | undefined>()
     const unobserved = snapshot.unobserved
@@ -76,15 +76,17 @@ export class ChangeTracker {
       const before = host.peers
       const isKnown = ({ row }: StoredRow) =>
         before.has(row) && before.get(row) === unobserved.peers.resolveHost(row)
-      const isSame = !restated.has(hostname) && neighbors.length === before.size && neighbors.every(isKnown)
-      if (isSame && (restated.size === 0 || listCandidates(unobserved, before) === host.candidates)) continue
+      const isSame =
+        !statusChanged.has(hostname) && neighbors.length === before.size && neighbors.every(isKnown)
+      if (isSame && (statusChanged.size === 0 || listCandidates(unobserved, before) === host.candidates))
+        continue
       const now = new Map(neighbors.map(({ row }) => [row, unobserved.peers.resolveHost(row)]))
       host.peers = now
       host.candidates = listCandidates(unobserved, now)
       const ports = new Set([...listRecabledPorts(before, now), ...listRecabledPorts(now, before)])
       recabled.add(hostname)
       for (const [row, peer] of [...before, ...now])
-        if (restated.has(hostname) || ports.has(row.interface)) recabled.add(peer)
+        if (statusChanged.has(hostname) || ports.has(row.interface)) recabled.add(peer)
     }
     for (const name of recabled)
       if (name !== undefined) changes.set(name, (changes.get(name) ?? new Set<Table>()).add(lldpTable))

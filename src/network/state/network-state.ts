@@ -127,7 +127,7 @@ const NO_BASELINE: BaselineRows = new Map()
 export class NetworkState {
   private readonly data: SnapshotData
   private peerResolver: PeerResolver | undefined
-  private quietCopy: NetworkState | undefined
+  private unobservedCopy: NetworkState | undefined
   private observer: ReadObserver | undefined
 
   private constructor(data: SnapshotData) {
@@ -278,8 +278,8 @@ export class NetworkState {
 
   /** A copy whose reads are not reported. */
   get unobserved(): NetworkState {
-    this.quietCopy ??= this.with({ onRead: () => {}, ignoresHosts: true, onRows: () => {} })
-    return this.quietCopy
+    this.unobservedCopy ??= this.with({ onRead: () => {}, ignoresHosts: true, onRows: () => {} })
+    return this.unobservedCopy
   }
 
   /** Reports a read, also on behalf of a result that is reused. */

@@ -164,7 +164,7 @@ export class PagerDutyBacklog implements Backlog {
 
   private holdRecovery(notification: Notification, held: Set<Notification>): DeliveryResult {
     const name = getIncidentName(notification.event)
-    const isPrecaution = this.removeFromBursts(name) || notification.isCoveredByAlert === true
+    const isPrecaution = this.removeFromBursts(name) || notification.isReplacedByAlert === true
     if (this.recoveries.has(name)) return { outcome: 'accepted' }
     const problem = `${this.recoveries.size} recoveries are waiting for PagerDuty's rate limit`
     if (this.recoveries.size < (isPrecaution ? MAX_HELD_WITH_PRECAUTIONS : MAX_HELD_RECOVERIES))

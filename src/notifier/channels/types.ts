@@ -7,7 +7,7 @@ export interface Notification {
   readonly event: Event
   readonly filter: string
   /** Set on a recovery whose failure the receiver has probably got only as a part of an alert. */
-  readonly isCoveredByAlert?: true
+  readonly isReplacedByAlert?: true
 }
 
 /** The progress that a channel made through a list of notifications. */

@@ -14,7 +14,7 @@ const MIN_QUIET_MS = 5 * 60_000
 /** Returns the incident that an event belongs to: the servers' status, write outages, or throttling. */
 const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|held)\b/.exec(subject)?.[1]
 
-/** The other states that no alert notification covers. They are not damped, but can outlast a silence. */
+/** The other states that no alert notification replaces. They are not damped, but can outlast a silence. */
 const isUndampedState = ({ type, subject }: Event) =>
   type === 'Validation' ||
   (type === 'Cluster' &&

@@ -1,5 +1,5 @@
 import { isFullRegexMatch } from '../../base/text/parse/regex.ts'
-import { isCoveredByAlerts } from '../../detect/definitions/alerts/alert-event.ts'
+import { isReplacedByAlerts } from '../../detect/definitions/alerts/alert-event.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
@@ -11,8 +11,8 @@ export interface ReceiverRoute {
   readonly filter: string
   /** Set if a silence suppresses delivery. */
   readonly silenced?: true
-  /** Set if the receiver also gets an alert that covers the event. */
-  readonly isCoveredByAlert?: true
+  /** Set if the receiver also gets the alert that replaces the event for others. */
+  readonly isReplacedByAlert?: true
 }
 
 /**
@@ -25,7 +25,7 @@ export interface ReceiverRoute {
  * `None` drops the event, an empty output sends to syslog only, and a list or `ALL` sends to those
  * integrations and syslog. An integration gets nothing below its `severity`, except recoveries if it tracks
  * incidents. Silences use the event's time, so the result does not depend on when or where it is computed.
- * @param prefersAlerts true if integrations get alerts in place of the events that alerts cover
+ * @param prefersAlerts true if integrations get alerts in place of the events about network faults
  */
 export function routeEvent(
   event: Event,
@@ -44,12 +44,12 @@ export function routeEvent(
   const routes = new Map<string, ReceiverRoute>()
   for (const filter of settings.filters) {
     if (findMismatches(filter.rule, event, settings).length > 0) continue
-    const isReplaced = prefersAlerts && isReplacedByAlert(event, filter)
+    const isReplaced = prefersAlerts && isReplacedForFilter(event, filter)
     for (const name of listFilterReceivers(filter, settings)) {
       if (routes.has(name) || getUnmetSeverity(event, name, settings)) continue
       if (event.isPlanned && settings.integrations.some((entry) => entry.name === name)) continue
-      if (isReplaced && !needsCoveredEvent(event, name, settings)) continue
-      routes.set(name, { filter: filter.name, ...route, ...(isReplaced && { isCoveredByAlert: true }) })
+      if (isReplaced && !needsReplacedEvent(event, name, settings)) continue
+      routes.set(name, { filter: filter.name, ...route, ...(isReplaced && { isReplacedByAlert: true }) })
     }
     if (filter.terminateOnMatch) break
   }
@@ -61,17 +61,17 @@ const takesCorrections = (name: string, { integrations }: NotifierSettings): boo
   integrations.some((entry) => entry.name === name && (entry.corrections ?? entry.type === 'alertmanager'))
 
 /** A filter that selects events by their type or message asks for the events themselves. */
-function isReplacedByAlert(event: Event, { rule }: NotifierFilter): boolean {
-  return isCoveredByAlerts(event) && rule.type === undefined && rule.message === undefined
+function isReplacedForFilter(event: Event, { rule }: NotifierFilter): boolean {
+  return isReplacedByAlerts(event) && rule.type === undefined && rule.message === undefined
 }
 
 /** Syslog gets every event. PagerDuty may have an incident that an event opened before alerts took over. */
-function needsCoveredEvent({ recovers }: Event, name: string, { integrations }: NotifierSettings): boolean {
+function needsReplacedEvent({ recovers }: Event, name: string, { integrations }: NotifierSettings): boolean {
   const integration = integrations.find((entry) => entry.name === name)
   return !integration || (recovers && integration.type === 'pagerduty')
 }
 
-/** Returns the name of the first silence that covers the event. */
+/** Returns the name of the first silence that matches the event. */
 export function findSilence(event: Event, settings: NotifierSettings): string | undefined {
   return settings.silences.find(
     (silence) =>
@@ -129,15 +129,15 @@ function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts:
       prefersAlerts &&
       filter.output === 'None' &&
       filter.rule.type !== undefined &&
-      isCoveredByAlerts(event)
+      isReplacedByAlerts(event)
     )
       lines.push(
         '  this drops only the event, not the alert that covers it; to follow that, explain `type Alert`',
       )
     const hasIntegration = listFilterReceivers(filter, settings).some(
-      (name) => !needsCoveredEvent(event, name, settings),
+      (name) => !needsReplacedEvent(event, name, settings),
     )
-    if (prefersAlerts && hasIntegration && isReplacedByAlert(event, filter)) {
+    if (prefersAlerts && hasIntegration && isReplacedForFilter(event, filter)) {
       lines.push('  the channels get the alert that covers this event; to follow it, explain `type Alert`')
       continue
     }

@@ -15,7 +15,7 @@ export async function withSelectedHosts(
   settings: NotifierSettings,
   readNodes: () => Promise<readonly LabeledNode[]>,
 ): Promise<NotifierSettings> {
-  // An ended silence still covers the events from before its end.
+  // An ended silence still matches the events from before its end.
   const selectors = listRuleSelectors(settings, 0)
   if (selectors.length === 0) return settings
   const nodes = await readNodes()

@@ -8,7 +8,7 @@ import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 export const SILENCE_MS = 10_000
 /** A server that has a problem of its own leaves a silent holder's duty to the other for this long. */
 const UNFIT_DELAY_MS = 2000
-/** The head start of each server over the next in line. It covers replication and a TLS handshake. */
+/** The head start of each server over the next in line. It allows for replication and a TLS handshake. */
 const TURN_MS = 700
 /** A notifier that has worked for this long has recovered, and its checks have results or count as cold. */
 export const RECOVERED_MS = STALE_MS + 5000

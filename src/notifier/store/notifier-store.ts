@@ -102,7 +102,7 @@ export class NotifierStore {
     return first === undefined || isEntryBefore(id, first[0])
   }
 
-  /** Returns true if the integrations get alerts in place of the events that alerts cover. */
+  /** Returns true if the integrations get alerts in place of the events about network faults. */
   hasAlertNotifications(): Promise<boolean> {
     return readAlertNotifications({ redis: this.redis, keys: this.keys })
   }

@@ -30,7 +30,7 @@ export async function addFailures(context: GateContext): Promise<void> {
     const { check, change, finding } = entry
     const subject = toSubject(check, finding, REASON_SUFFIXES[change])
     const verdict = toChangeVerdict(entry)
-    // What was not evaluated can be anywhere, so no expectation covers it.
+    // What was not evaluated can be anywhere, so no expectation matches it.
     if (isCutShort(finding)) report.add('coverage', 'unknown', subject)
     else if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
     else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')

@@ -54,9 +54,9 @@ export class ChangeScope {
     isConfinedTo: (matches: HostMatcher) => boolean,
   ): string | undefined {
     const found = this.declarations.filter((declaration) => declaration.matchesObject(subject))
-    const isCovered = (host: string) =>
+    const isNamedOrDeclared = (host: string) =>
       this.isNamed(host) || found.some(({ matchesHost }) => matchesHost?.(host))
-    if (found.every(({ matchesHost }) => matchesHost) && !isConfinedTo(isCovered)) return undefined
+    if (found.every(({ matchesHost }) => matchesHost) && !isConfinedTo(isNamedOrDeclared)) return undefined
     for (const { text } of found) this.matched.add(text)
     return isConfinedTo(this.isNamed) ? NAMED_NODE_NOTE : DECLARED_NOTE
   }
@@ -80,7 +80,7 @@ const toWords = (text: string) => ` ${text} `.replace(/(?:[ (),]|: )+/g, ' ')
 function compileDeclaration(text: string, nodes: readonly LabeledNode[]): Declaration {
   const pattern = parseFindingPattern(text)
   const kinds = pattern.kind === ANY_TABLE ? queryableTableTitles : [pattern.kind]
-  // Whole words, so that swp1 does not cover swp10.
+  // Whole words, so that swp1 does not match swp10.
   const matchesWords = pattern.what === undefined ? undefined : compileGlob(`*${toWords(pattern.what)}*`)
   return {
     text,

@@ -79,16 +79,17 @@ function addLoopbackSubnets({ hostname, snapshot, listChanges, addDoubt }: Chang
     const address = String(after.row.address)
     if (parsePrefix(address)?.version !== 4 || address.endsWith('/32')) continue
     const own = address.split('/')[0]
-    const isCovered = (other: unknown) => {
+    const isInSameSubnet = (other: unknown) => {
       const ip = String(other).split('/')[0]!
       return ip !== own && !ip.startsWith('127.') && isInSubnet(address, ip)
     }
     const owner = snapshot.hostnames.find(
       (other) =>
-        other !== hostname && snapshot.rows(addressTable, other)?.some(({ row }) => isCovered(row.address)),
+        other !== hostname &&
+        snapshot.rows(addressTable, other)?.some(({ row }) => isInSameSubnet(row.address)),
     )
     const outside = Baseline.of(snapshot.baseline).list('outside')
-    const hidden = owner ?? outside.map(([{ prefix }]) => prefix).find(isCovered)
+    const hidden = owner ?? outside.map(([{ prefix }]) => prefix).find(isInSameSubnet)
     if (hidden) addDoubt('check-reachability', address, `this subnet on the loopback may hide ${hidden}`)
   }
 }

@@ -146,7 +146,7 @@ export function buildAgentWarnings(
   const rotten = filterByStatus('Rotten')
   if (rotten.length > 0)
     result.push(queryWarnings.create('rotten', summarizeHostsForWarning(rotten, toSilenceDetails)))
-  // On a stale replica, the staleness warning already covers every agent.
+  // On a stale replica, the staleness warning already applies to every agent.
   const waiting = isReplicaStale(health, now) ? [] : filterByStatus('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
   if (waiting.length > 0)
@@ -158,8 +158,8 @@ export function buildAgentWarnings(
     )
   const devices = agents.flatMap((agent) => {
     const liveness = isPolled(agent) ? evaluateLiveness(agent, health, now) : undefined
-    const isCovered = liveness?.status === 'Waiting' && isReplicaStale(health, now)
-    return liveness && reportedStatuses.includes(liveness.status) && !isCovered
+    const isExplainedByReplica = liveness?.status === 'Waiting' && isReplicaStale(health, now)
+    return liveness && reportedStatuses.includes(liveness.status) && !isExplainedByReplica
       ? { hostname: agent.hostname, why: liveness.reason }
       : []
   })

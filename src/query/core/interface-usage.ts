@@ -11,7 +11,7 @@ import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
-/** Covers 20 samples. */
+/** The time of 20 samples. */
 const DEFAULT_RANGE_MS = 5 * 60 * 1000
 /** Warn when the database lags behind the store by this much. */
 const LAG_WARNING_THRESHOLD_MS = 30_000

@@ -105,8 +105,8 @@ export function importLabels(
     return typed!.some(([key, value]) => imported!.some((other) => other[0] === key && other[1] !== value))
   })
   const resolve = createNameResolver(hosts, listHostnames(state))
-  const covered = new Set(Object.keys(hosts).map(resolve))
-  const uncovered = listHostnames(state).filter((hostname) => !covered.has(hostname))
+  const imported = new Set(Object.keys(hosts).map(resolve))
+  const notImported = listHostnames(state).filter((hostname) => !imported.has(hostname))
   const results = [
     commandResults.create('labels-imported', {
       hosts: Object.keys(hosts).length,
@@ -116,7 +116,7 @@ export function importLabels(
       removed: before.size - (after.size - added),
     }),
     ...describeUnmatched(hosts, Object.keys(hosts), state),
-    ...(uncovered.length > 0 ? [commandResults.create('labels-not-imported', listNames(uncovered))] : []),
+    ...(notImported.length > 0 ? [commandResults.create('labels-not-imported', listNames(notImported))] : []),
     ...(overridden.length > 0
       ? [commandResults.create('labels-overridden', listNames(overridden.map(([name]) => name)))]
       : []),

@@ -53,7 +53,7 @@ const MIN_VALIDATION_INTERVAL_MS = 60_000
 
 const BUILTIN = { created: 0, by: 'netq', every: 3_600_000 } as const
 
-/** Covers the cluster tests that have no events of their own: certificates, backups and clocks. */
+/** Runs the cluster tests that have no events of their own: certificates, backups and clocks. */
 const upkeep: ScheduledValidation = {
   ...BUILTIN,
   name: 'upkeep',
@@ -62,7 +62,7 @@ const upkeep: ScheduledValidation = {
 }
 
 /** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
-export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
+export const raisesNoEvents = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
   by === BUILTIN.by && name !== upkeep.name
 
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */

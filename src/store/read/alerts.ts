@@ -78,7 +78,7 @@ export async function readAlertingStatus({ redis, keys }: StoreHandle): Promise<
   return text === null ? undefined : (JSON.parse(text) as AlertingStatus)
 }
 
-/** Returns true if the integrations get alerts in place of the events that alerts cover. */
+/** Returns true if the integrations get alerts in place of the events about network faults. */
 export async function readAlertNotifications(store: StoreHandle): Promise<boolean> {
   return (await readScalarSetting(store, alertNotificationsSetting)) === 'on'
 }

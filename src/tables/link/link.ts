@@ -165,7 +165,7 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
     : event('ERROR', `${text} (admin up)`)
 }
 
-/** Reports LACP changes on a bond member whose link stays up. Otherwise the link event covers them. */
+/** Reports LACP changes on a bond member whose link stays up. Otherwise the link event implies them. */
 function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | undefined {
   const lacp = getFieldChange(change, 'lacp')
   const master = formatFieldForEvent(change.after, 'master')

@@ -87,7 +87,7 @@ export const bgpRangesTable: Table = {
 }
 
 /**
- * BGP sessions. `state` is `established`, `shut down` (administratively) or `failed`. `failed` covers Idle,
+ * BGP sessions. `state` is `established`, `shut down` (administratively) or `failed`. `failed` means Idle,
  * Connect and Active, which a down session cycles through every few seconds. `reason` is the daemon's failure
  * reason.
  */

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { OPEN_LOSS_END } from '../../../src/base/protocol/lost-changes.ts'
 import { isLasting } from '../../../src/detect/alerts/event-conditions.ts'
-import { isCoveredByAlerts } from '../../../src/detect/definitions/alerts/alert-event.ts'
+import { isReplacedByAlerts } from '../../../src/detect/definitions/alerts/alert-event.ts'
 import { changeToEvent } from '../../../src/detect/definitions/events/events.ts'
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
@@ -182,7 +182,7 @@ test('a loss is one event, which is notified as it is and opens no alert', async
   const change = { hostname: 'leaf01', table: 'agent', key: 'lost changes', after: await observe() }
   const event = changeToEvent(change, 0)!
   expect(event.message).toMatch(/^AGENT: leaf01: changes were lost between \S+ and \S+: the spool was full; /)
-  expect([event.severity, isCoveredByAlerts(event), isLasting(event, change)]).toEqual([
+  expect([event.severity, isReplacedByAlerts(event), isLasting(event, change)]).toEqual([
     'WARNING',
     false,
     false,

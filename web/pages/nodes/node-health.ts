@@ -17,7 +17,7 @@ export interface NodeHealth {
  */
 export type Evidence = 'complete' | 'past' | 'unevaluated' | 'truncated' | 'stale'
 
-const QUIET_HEALTH: Readonly<Record<Evidence, NodeHealth>> = {
+const HEALTH_WITHOUT_FINDINGS: Readonly<Record<Evidence, NodeHealth>> = {
   complete: { level: 'good', label: 'Healthy' },
   past: { level: 'unused', label: 'Reporting' },
   unevaluated: { level: 'unknown', label: 'Reporting' },
@@ -60,5 +60,5 @@ export function evaluateHealth(
     ...node.problems.flatMap(({ level, title }) => (level === 'hint' ? [] : { level, label: title })),
     ...alerts.map((alert) => describeAlert(alert, node.hostname)),
   ]
-  return findings.sort((a, b) => rankHealth(a) - rankHealth(b))[0] ?? QUIET_HEALTH[evidence]
+  return findings.sort((a, b) => rankHealth(a) - rankHealth(b))[0] ?? HEALTH_WITHOUT_FINDINGS[evidence]
 }

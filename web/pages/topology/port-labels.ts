@@ -36,7 +36,7 @@ export interface LineAnnotations {
 }
 
 /**
- * Places status icons, port names and utilization along the lines. No label covers a node, an icon or another
+ * Places status icons, port names and utilization along the lines. No label hides a node, an icon or another
  * label. Links with problems come first, then those of the selected node. Any other node has all of its ports
  * named or none, because a partial set would be read as complete.
  * @param scale the zoom factor; labels keep their size on the screen, so zooming in makes room

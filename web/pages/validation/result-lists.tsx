@@ -176,7 +176,7 @@ interface ResultSectionProps {
   readonly title: string
   readonly note?: string | undefined
   readonly rows: readonly ApiRow[]
-  /** The number of rows that the list items in `children` do not cover. */
+  /** The number of rows that the list items in `children` do not show. */
   readonly unlisted: number
   readonly children: ComponentChildren
 }

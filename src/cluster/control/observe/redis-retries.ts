@@ -4,7 +4,7 @@ import type { RedisReport, ServerReport } from '../../definitions/server-report.
 const RETRY_DELAY_FRACTION = 0.25
 const MIN_RETRY_DELAY_MS = 5000
 const MAX_SYNC_RETRY_DELAY_MS = 300_000
-/** A full disk ends the pause as soon as it has space, so this only covers a wrong reading of the disk. */
+/** A full disk ends the pause as soon as it has space, so this only allows for a wrong disk reading. */
 const FULL_DISK_RETRY_DELAY_MS = 30_000
 /** Every failed rewrite leaves one more file behind. */
 const MAX_REWRITE_RETRY_DELAY_MS = 3_600_000
@@ -84,7 +84,7 @@ export class RedisRetryPacer {
 
   /** @param isNeeded true if writes wait for this replica */
   shouldPauseSync(isDiskFull: boolean, isNeeded = false): boolean {
-    // The pause ends when the disk passes its test. The rare attempts only cover a test that is wrong.
+    // The pause ends when the disk passes its test. The rare attempts only allow for a wrong test.
     if (this.unwritableSince !== undefined && !isDiskFull)
       return (
         (this.now() - this.unwritableSince) % (MAX_SYNC_RETRY_DELAY_MS + MIN_RETRY_DELAY_MS) <

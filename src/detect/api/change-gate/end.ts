@@ -28,7 +28,7 @@ import {
 import { changeSetting } from '../../definitions/change-gate/storage.ts'
 import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, requireChange } from './records.ts'
 
-/** Clients wait for 60 s, which must also cover the last evaluation. */
+/** Clients wait for 60 s, which must also allow for the last evaluation. */
 const MAX_HOLD_MS = 20_000
 const EVALUATION_TIMEOUT_MS = 55_000
 /** An agent that reconnects sends a heartbeat first, and then its spool. */

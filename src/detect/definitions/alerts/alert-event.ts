@@ -8,11 +8,11 @@ type EventWithoutId = Omit<Event, 'id'>
 const MAX_NOTIFIED_CONDITIONS = 20
 
 /** These events are not about a lasting fault of the network, so receivers always get them as they are. */
-const UNCOVERED_EVENT_TYPES: readonly string[] = ['Alert', 'Cluster', 'Validation', 'STP']
+const UNREPLACED_EVENT_TYPES: readonly string[] = ['Alert', 'Cluster', 'Validation', 'STP']
 
 /** Returns true if an alert notification takes the place of the event. */
-export const isCoveredByAlerts = ({ type, subject }: Pick<Event, 'type' | 'subject'>): boolean =>
-  !UNCOVERED_EVENT_TYPES.includes(type) && !(type === 'Agent' && subject.endsWith(` ${LOST_CHANGES_KEY}`))
+export const isReplacedByAlerts = ({ type, subject }: Pick<Event, 'type' | 'subject'>): boolean =>
+  !UNREPLACED_EVENT_TYPES.includes(type) && !(type === 'Agent' && subject.endsWith(` ${LOST_CHANGES_KEY}`))
 
 /** Returns the event for a change of an alert's row, if the change is a notification or its resolution. */
 export function toAlertEvent(

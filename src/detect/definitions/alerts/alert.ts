@@ -92,7 +92,7 @@ export interface StoredAlert {
   /** Likewise, the lost flows. See `limitFlowNames`. */
   readonly flows?: readonly string[]
   readonly cause?: ProbableCause
-  /** The silenced node whose change has caused it, and whose silence therefore covers it. */
+  /** The silenced node whose change has caused it, and whose silence therefore applies to it. */
   readonly plannedOn?: string
   readonly since: number
   readonly firedAt?: number

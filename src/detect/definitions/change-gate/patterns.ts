@@ -12,7 +12,7 @@ export interface FindingPattern {
   readonly what: string | undefined
 }
 
-/** The kind that stands for every table. It covers no failure, outage or gap. */
+/** The kind that stands for every table. It matches no failure, outage or gap. */
 export const ANY_TABLE = 'tables'
 
 export function parseFindingPattern(text: string): FindingPattern {

@@ -30,7 +30,10 @@ export function evaluateOutsideSources(
     // An entry that hands the packets back is not the one that they take.
     const isFinal = ({ verdict, stop, isReply }: RuleProblem) =>
       verdict === 'failed' || (!isReply && isHandedOver(stop))
-    const covered = { unknown: select(all), failed: select(all.filter(({ problem }) => isFinal(problem))) }
+    const sourcesByVerdict = {
+      unknown: select(all),
+      failed: select(all.filter(({ problem }) => isFinal(problem))),
+    }
     const mayLead = ({ hostname, ingress }: RuleSource) =>
       mayTake(network, { hostname, interface: ingress! }, destination.ip, gateways)
     return all.flatMap(({ problem }) => {
@@ -39,7 +42,7 @@ export function evaluateOutsideSources(
         const leading = entries.filter(mayLead)
         if (leading.length === 0 ? destination.attached.length === 0 : !mayLead(source)) return false
         return (leading.length > 0 ? leading : entries).every((one) =>
-          covered[problem.verdict].has(identify(one)),
+          sourcesByVerdict[problem.verdict].has(identify(one)),
         )
       }
       return narrow(

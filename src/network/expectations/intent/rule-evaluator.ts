@@ -140,7 +140,7 @@ export class RuleEvaluator {
   }
 
   private searchDirect(pairs: RulePairs, packet: RulePacket, search: ViolationSearch): void {
-    const coversAll = !pairs.plan.rule.protocol && (this.hasFilters || this.packets.routesByPacket)
+    const searchesAllPackets = !pairs.plan.rule.protocol && (this.hasFilters || this.packets.routesByPacket)
     for (const destination of pairs.destinations) {
       if (!pairs.hasTime([destination])) continue
       const reported = pairs.clients.toSet([])
@@ -164,7 +164,7 @@ export class RuleEvaluator {
         pairs.add(bypassed ?? (isCertain ? problem : search.confirmDelivery(problem, transport)))
         reported.addAll(members)
       }
-      for (const [end, members] of coversAll
+      for (const [end, members] of searchesAllPackets
         ? pairs.listEnds(this.neverContext, destination, destination.ip, ANY_PACKET)
         : [])
         if (evaluateNever(end, destination)) suspects.addAll(members.subtract(reported))

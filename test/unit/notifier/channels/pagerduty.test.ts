@@ -258,7 +258,7 @@ describe('PagerDuty (fake)', () => {
 
   it('lets no recoveries that alerts cover delay a trigger or the resolve of an alert', async () => {
     const backlog = pagerdutyTo()
-    const covered = recoveries(6000).map((entry) => ({ ...entry, isCoveredByAlert: true as const }))
+    const covered = recoveries(6000).map((entry) => ({ ...entry, isReplacedByAlert: true as const }))
     const alerts = [alertNotification({}, { recovers: true }), alertNotification({ id: '8' })]
     expect((await backlog.send([...covered, ...alerts], neverAborted)).accepted).toBe(6002)
     expect(backlog.takeSettled().filter(({ problem }) => problem)).toHaveLength(2000)

@@ -61,7 +61,7 @@ test('PagerDuty still gets a recovery, for an incident that an event opened earl
   expect([...routeEvent(recovery, settings, true).keys()]).toEqual(['syslog', 'pd'])
   expect(routeEvent(recovery, settings, true).get('pd')).toEqual({
     filter: 'default',
-    isCoveredByAlert: true,
+    isReplacedByAlert: true,
   })
   expect(routeEvent(recovery, settings, false).get('pd')).toEqual({ filter: 'default' })
 })
