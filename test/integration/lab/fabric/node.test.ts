@@ -59,7 +59,9 @@ it.each([
   const blocker = findNetworkBlocker()
   if (blocker !== undefined) return skip(blocker)
   const argv = ['--mount', 'sh', '-c', RUN_SCRIPT, folder, place, mounts, process.execPath]
-  const { stdout, stderr } = spawnSync('unshare', argv, { encoding: 'utf8' })
+  // Other variables, such as NODE_EXTRA_CA_CERTS, may name files that the mounts hide.
+  const env = { PATH: process.env.PATH }
+  const { stdout, stderr } = spawnSync('unshare', argv, { encoding: 'utf8', env })
   expect(stderr).toBe('')
   expect(JSON.parse(stdout)).toEqual({
     seen: 'clone\ncache\nleaf01\n',

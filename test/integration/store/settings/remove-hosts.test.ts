@@ -35,7 +35,7 @@ async function makeSilent(name: string, ms: number): Promise<void> {
 }
 const remove = (...hosts: string[]) => removeHosts(store.admin, store.secrets.prefix, 1, hosts)
 const listHostKeys = async (name: string) =>
-  (await store.admin.keys('*')).filter((key) => key.endsWith(`:${name}`))
+  (await store.admin.keys('*')).filter((key) => key.endsWith(`:${name}`)).sort()
 
 test('removes a silent host with all its keys, logs it, and leaves other hosts alone', async () => {
   await createHost('leaf01')
