@@ -121,13 +121,10 @@ function explainsPort(alert: ApiAlert, { hostname, interface: port }: PortName):
   )
 }
 
-/** The condition of a numbered session has the address of the peer only in its message. */
 function explainsSession(alert: ApiAlert, { hostname, peerName, vrf }: BgpSubject): boolean {
-  const start = `${hostname} ${peerName}${vrf === 'default' ? '' : ` (VRF ${vrf})`}: BGP session`
-  return (
-    explainsPort(alert, { hostname, interface: peerName }) ||
-    listActive(alert).some(({ message }) => message.startsWith(start))
-  )
+  const isSession = ({ session, ...place }: ApiCondition) =>
+    place.hostname === hostname && session?.neighbor === peerName && session.vrf === vrf
+  return explainsPort(alert, { hostname, interface: peerName }) || listActive(alert).some(isSession)
 }
 
 const isOnPort = (name: string | null, port: string): boolean =>

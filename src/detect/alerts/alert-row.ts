@@ -162,7 +162,7 @@ export function describeAlert(
     !isPlanned &&
     !context.router.areFaultsSilenced(faults, impact.fixedSeverity)
   const isCorrected =
-    !alert.summary.startsWith(subject.title) &&
+    !(alert.headline?.fault ?? alert.summary).startsWith(subject.title) &&
     members.some(
       (member) =>
         member.isOriginal &&
@@ -174,7 +174,11 @@ export function describeAlert(
     subject.title + (isSilent && context.isSeen?.(hostname) ? ', but its links are up' : '')
   const findLoss = (fault: string) => describeLoss(current, impact, fault, graph)
   const getHeadline = (): AlertHeadline => {
-    const headline = createHeadline(getTitle(), faults.flat(), isFlapping(alert.recurrence))
+    const headline = createHeadline(
+      { ...subject, title: getTitle() },
+      faults.flat(),
+      isFlapping(alert.recurrence),
+    )
     const loss = findLoss(headline.fault)
     return { ...headline, ...(loss && { loss }) }
   }

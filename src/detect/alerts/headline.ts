@@ -6,7 +6,7 @@ import type { FaultKind } from '../definitions/alerts/diagnosis.ts'
 import type { AlertHeadline, AlertLoss } from '../definitions/alerts/headline.ts'
 import { findPagedLoss, type Impact } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
-import { listTitleWords, MAX_FAULT_CHARS } from './titles.ts'
+import { type AlertSubject, listTitleWords, MAX_FAULT_CHARS } from './titles.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 
 const MAX_STORED_VICTIMS = 3
@@ -26,7 +26,7 @@ const LOST_SERVICES = ['connectivity', 'some connections', 'some packets', 'larg
 
 /** @param faults the conditions of the alert's own faults, the most significant first */
 export function createHeadline(
-  title: string,
+  { title, sessionPort }: AlertSubject,
   faults: readonly AlertCondition[],
   isFlapping: boolean,
 ): AlertHeadline {
@@ -42,6 +42,7 @@ export function createHeadline(
     fault: shortenAtClause(title, MAX_FAULT_CHARS),
     ...(places.length === 1 && { place: places[0]! }),
     kind: getDiagnosis(faults[0]!).kind,
+    sessionPort: sessionPort ?? null,
     ...(/^[a-z]+$/.test(second) && !isPort && { isAboutNode: true }),
     ...(isFlapping && !listTitleWords(title).has('flapping') && { isFlapping: true }),
   }

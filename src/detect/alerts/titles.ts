@@ -5,6 +5,7 @@ import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { getSeverityRank } from '../../notifier/definitions/notifications.ts'
 import type { ProbableCause } from '../definitions/alerts/alert.ts'
 import type { AlertCondition } from '../definitions/alerts/condition.ts'
+import type { PortName } from '../definitions/alerts/diagnosis.ts'
 import type { Impact } from './impact.ts'
 import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
 
@@ -19,6 +20,8 @@ export interface AlertSubject {
   readonly title: string
   /** The other nodes that the title names. */
   readonly namedNodes?: readonly string[]
+  /** Set if the title is about a session on this port. */
+  readonly sessionPort?: PortName
 }
 
 /** The conditions that show one failed object, ordered by `compareConditions`. */
@@ -68,7 +71,12 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
     vrf !== 'default' && `in VRF ${vrf}`,
     state,
   ]
-  return { hostname, title: words.filter(Boolean).join(' '), namedNodes: peer ? [peer] : [] }
+  return {
+    hostname,
+    title: words.filter(Boolean).join(' '),
+    namedNodes: peer ? [peer] : [],
+    ...(port && { sessionPort: { hostname, interface: port } }),
+  }
 }
 
 function listTitleNodes(condition: AlertCondition): readonly string[] {

@@ -191,6 +191,7 @@ function describePart(
   const { facts, ...location } = peers.locate(finding, part.interface, snapshot)
   const remoteNodes = peers.listFarNodes(part.exits ?? [], snapshot)
   const { lossId } = whole.about
+  const { vrf = 'default', peerName } = finding.about
   const isSilentLoss = part.diagnosis.kind === 'session-down' && !part.diagnosis.isShut
   const timeoutMs = isSilentLoss && findHoldTimeMs(check, finding, snapshot)
   const named = [...listNamedNodes(finding, snapshot), ...selectListed(part.diagnosis.gap?.nodes ?? [])]
@@ -202,6 +203,7 @@ function describePart(
     ...(examplePath && { examplePath: toPrintablePath(examplePath) }),
     ...(lossId !== undefined && { lossId }),
     ...(named.length > 0 && { namedNodes: listDistinct(named) }),
+    ...(check === 'bgp' && peerName !== undefined && { session: { vrf, neighbor: peerName } }),
     message: shortenAtClause(formatMessage(check, finding, snapshot), MAX_MESSAGE_CHARS),
     since: Math.min(since, snapshot.at),
     // The ports of a bridge that was shut down seem to be disabled.

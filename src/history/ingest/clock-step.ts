@@ -19,12 +19,15 @@ const MAX_RETURN_DELAY_MS = 3_600_000
 const RETURN_TOLERANCE_MS = 15_000
 const MAX_JUMPS = 20
 const GAP_REASON = "the master's clock was wrong"
+/** A gap is stored with only its reason. When GAP_REASON changes, its previous value belongs here. */
+const EARLIER_GAP_REASONS: readonly string[] = [
+  "the master's clock was ahead and has been set back",
+  'the clock of the master was ahead, and was set back',
+]
 
-/**
- * True for a gap that only puts times in doubt: every change of its period is recorded. Each release words
- * the stored reason differently.
- */
-export const isClockGap = ({ why }: HistoryGap): boolean => why.includes('clock')
+/** True for a gap that only puts times in doubt: every change of its period is recorded. */
+export const isClockGap = ({ why }: HistoryGap): boolean =>
+  why === GAP_REASON || EARLIER_GAP_REASONS.includes(why)
 
 /** A period in which nothing was recorded: an outage, or a step of the clock. */
 interface Jump {

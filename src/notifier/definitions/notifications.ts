@@ -1,6 +1,7 @@
 /** Events, and the delivery records that the notifier stores for `netq show notifications`. */
 
 import type { AlertHeadline } from '../../detect/definitions/alerts/headline.ts'
+import type { EventKind } from '../../tables/core/table.ts'
 
 export const SEVERITIES = ['INFO', 'WARNING', 'ERROR', 'CRITICAL'] as const
 export type Severity = (typeof SEVERITIES)[number]
@@ -27,6 +28,8 @@ export interface Event {
   readonly hostname: string
   /** The event type, such as Link, BgpSession, Agent or Cluster. */
   readonly type: string
+  /** Internal: neither receivers nor queries get it. */
+  readonly kind?: EventKind
   readonly severity: Severity
   /** One line without a timestamp: `BGP: leaf01 swp51: session state changed from established to failed`. */
   readonly message: string
@@ -97,5 +100,5 @@ export interface DeliveryRecord {
   /** The number of delivery attempts. */
   readonly tries: number
   readonly problem?: string
-  readonly event: Omit<Event, 'alert' | 'isOneTime' | 'isPlanned'>
+  readonly event: Omit<Event, 'kind' | 'alert' | 'isOneTime' | 'isPlanned'>
 }

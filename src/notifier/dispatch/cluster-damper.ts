@@ -1,7 +1,7 @@
 import { isRecent } from '../../base/protocol/recency.ts'
 import type { Recurrence } from '../../detect/definitions/alerts/alert.ts'
 import { getResolveWaitMs } from '../../detect/definitions/alerts/resolution-wait.ts'
-import { AUDIT_FAILURE_KEY } from '../../detect/definitions/events/audit-events.ts'
+import type { EventKind } from '../../tables/core/table.ts'
 import type { Event } from '../channels/types.ts'
 import { getSeverityRank } from '../definitions/notifications.ts'
 import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
@@ -11,16 +11,17 @@ const LASTING_MS = 60_000
 /** An overloaded server fails every few minutes, so a shorter pause is no recovery. */
 const MIN_QUIET_MS = 5 * 60_000
 
-/** Returns the incident that an event belongs to: the servers' status, write outages, or throttling. */
-const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|held)\b/.exec(subject)?.[1]
+/** The events of one kind form one incident. These names are stored. */
+const INCIDENT_BY_KIND: Readonly<Partial<Record<EventKind, string>>> = {
+  'server-status': 'server',
+  'write-outage': 'writes',
+  throttling: 'held',
+}
+
+const getIncidentName = ({ kind }: Event) => kind && INCIDENT_BY_KIND[kind]
 
 /** The other states that no alert notification replaces. They are not damped, but can outlast a silence. */
-const isUndampedState = ({ type, subject }: Event) =>
-  type === 'Validation' ||
-  (type === 'Cluster' &&
-    ['disk', 'memory', 'names', 'enrolment', 'pollers', 'poller', AUDIT_FAILURE_KEY].includes(
-      subject.split(' ')[2] ?? '',
-    ))
+const isUndampedState = ({ kind }: Event) => kind === 'lasting-state'
 
 export const isTrackedByDamper = (event: Event): boolean =>
   getIncidentName(event) !== undefined || isUndampedState(event)
@@ -106,7 +107,8 @@ export class ClusterDamper {
 
   /** Records that an event from `listDue` is dealt with. */
   settle(event: Event): void {
-    const name = getIncidentName(event)
+    // The events that release 0.5.0 held have no kind.
+    const [name] = this.incidents.entries().find(([, { members }]) => event.subject in members) ?? []
     if (name === undefined) this.silenced.delete(event.subject)
     else if (event.recovers) this.remove(name, event)
     else Object.assign(this.incidents.get(name)!.members[event.subject]!, { isOpen: true, held: undefined })

@@ -470,7 +470,7 @@ export class ReceiverQueue {
   }
 
   private toRecord(
-    { event: { alert: _, isOneTime: __, isPlanned: ___, ...event }, filter }: Notification,
+    { event: { alert: _, isOneTime: __, isPlanned: ___, kind: ____, ...event }, filter }: Notification,
     outcome: DeliveryRecord['outcome'],
     tries: number,
     problem?: string,

@@ -8,6 +8,7 @@ import {
 import type { LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
 import type { ApiLoss } from '../../detect/definitions/alerts/api-alerts.ts'
 import { CONDITION_SOURCES } from '../../detect/definitions/alerts/condition.ts'
+import { findBgpSession } from '../../detect/definitions/alerts/earlier-rows.ts'
 import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { toWaitsJson, WAIT_REASONS } from '../../detect/definitions/alerts/waits.ts'
@@ -118,6 +119,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
           hostname: stringSchema,
           interface: nullableStringSchema,
           peer: nullableStringSchema,
+          session: {
+            ...orNull(createObjectSchema({ vrf: stringSchema, neighbor: stringSchema })),
+            description: 'the BGP session of a failure of check bgp',
+          },
           examplePath: {
             ...orNull(examplePathSchema),
             description: 'the arguments of a trace that follows one of the failed paths',
@@ -217,16 +222,17 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     update: alert.notification?.update ?? null,
     losses: losses.map(toLossJson),
     flows: alert.flows ?? [],
-    conditions: alert.conditions.map(({ source, name, scope, message, ...condition }) => ({
-      source,
-      name,
-      scope,
+    conditions: alert.conditions.map((condition) => ({
+      source: condition.source,
+      name: condition.name,
+      scope: condition.scope,
       severity: condition.severity,
       hostname: condition.hostname,
       interface: condition.interface ?? null,
       peer: condition.peer ?? null,
-      message,
-      title: condition.title ?? message,
+      session: findBgpSession(condition) ?? null,
+      message: condition.message,
+      title: condition.title ?? condition.message,
       detail: condition.isDetail === true,
       lossId: condition.lossId ?? null,
       examplePath: condition.examplePath ?? null,

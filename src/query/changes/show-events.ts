@@ -47,7 +47,8 @@ export const showEventsHandler = defineQuery(
       headers: toHeaders(EVENTS_SCHEMA.columns),
       cells: () =>
         items.map(({ time, severity, type, message }) => [formatWhen(time), severity, type, message]),
-      records: () => items.map(({ isPlanned: _, ...event }) => ({ ...event, time: event.time / 1000 })),
+      records: () =>
+        items.map(({ isPlanned: _, kind: __, ...event }) => ({ ...event, time: event.time / 1000 })),
     }
     return renderResultTable(resultTable, params, warnings)
   },

@@ -23,6 +23,8 @@ export interface NodeProblem {
   /** Why, and what to do, in sentences. */
   readonly reason: string
   readonly advice: string
+  /** The command with which the advice ends, if any. */
+  readonly command: string | null
 }
 
 export const ADDRESS_USES = ['management', 'loopback', 'other'] as const

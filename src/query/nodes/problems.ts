@@ -12,32 +12,42 @@ import type { ApprovalRequest, NodeProblem } from '../definitions/nodes.ts'
 import type { AgentRecord } from '../definitions/store-reader.ts'
 
 const MAX_REASON_CHARS = 300
-const CHECK_SERVERS = 'Check the telemetry servers: netq config ts check'
 
-type Diagnosis = Pick<NodeProblem, 'level' | 'title' | 'advice'>
+type Advice = Pick<NodeProblem, 'advice' | 'command'>
+
+const advise = (text: string, command?: string): Advice =>
+  command === undefined ? { advice: text, command: null } : { advice: `${text}: ${command}`, command }
+
+const CHECK_SERVERS = advise('Check the telemetry servers', 'netq config ts check')
+
+type Diagnosis = Pick<NodeProblem, 'level' | 'title'> & Advice
 
 const AGENT_DIAGNOSES: Readonly<Record<string, Diagnosis>> = {
   Rotten: {
     level: 'bad',
     title: 'Not reporting',
-    advice: 'Check that the node is up, and run there: netq config show server',
+    ...advise('Check that the node is up, and run there', 'netq config show server'),
   },
-  Waiting: { level: 'unknown', title: 'State unknown', advice: CHECK_SERVERS },
+  Waiting: { level: 'unknown', title: 'State unknown', ...CHECK_SERVERS },
 }
 
 const DEVICE_DIAGNOSES: Readonly<Record<Exclude<DeviceState, 'ok'>, Diagnosis>> = {
   unreachable: {
     level: 'bad',
     title: 'Unreachable',
-    advice: 'Check that the device is up, and that it admits the telemetry servers.',
+    ...advise('Check that the device is up, and that it admits the telemetry servers.'),
   },
   'login-refused': {
     level: 'bad',
     title: 'Login refused',
-    advice: 'Check its credential. For details: netq show devices',
+    ...advise('Check its credential. For details', 'netq show devices'),
   },
-  'poller-down': { level: 'warning', title: 'Poller down', advice: CHECK_SERVERS },
-  pending: { level: 'unknown', title: 'Not polled yet', advice: 'If this lasts, see: netq show devices' },
+  'poller-down': { level: 'warning', title: 'Poller down', ...CHECK_SERVERS },
+  pending: {
+    level: 'unknown',
+    title: 'Not polled yet',
+    ...advise('If this lasts, see', 'netq show devices'),
+  },
   unknown: AGENT_DIAGNOSES.Waiting!,
 }
 
@@ -63,7 +73,7 @@ export function describeRequest({ fingerprint }: ApprovalRequest, isKnown: boole
     level: 'warning',
     title: 'Waits for approval',
     reason: `${agent}, with fingerprint ${fingerprint}.`,
-    advice: 'Before you approve it, compare that on the node: netq config show server',
+    ...advise('Before you approve it, compare that on the node', 'netq config show server'),
   }
 }
 
@@ -75,7 +85,7 @@ export function listAcceptanceProblems({ unaccepted }: AgentRecord): NodeProblem
       level: 'hint',
       title: 'Unaccepted agent',
       reason: 'It joined without a token, so it can neither query nor probe.',
-      advice: 'To let it query and probe: netq accept agent <hostname>',
+      ...advise('To let it query and probe', 'netq accept agent <hostname>'),
     },
   ]
 }
@@ -89,7 +99,7 @@ export function listQuotaProblems(agent: AgentRecord, now: number): NodeProblem[
       level: 'warning',
       title: 'Updates rejected',
       reason: toSentence(quotaReasons.toMessage(quota.limitation).sentence),
-      advice: 'To see the limits: netq show limits',
+      ...advise('To see the limits', 'netq show limits'),
     },
   ]
 }
@@ -105,29 +115,31 @@ export function listCollectionProblems(agent: AgentRecord): NodeProblem[] {
       level: 'warning',
       title: 'Incomplete data',
       reason: toSentence(`cannot read ${tables}: ${first.reason}`),
-      advice: first.isPolled
-        ? 'Check what the credential may read on the device.'
-        : 'Fix the program that it names. If you removed that on purpose, restart the agent.',
+      ...advise(
+        first.isPolled
+          ? 'Check what the credential may read on the device.'
+          : 'Fix the program that it names. If you removed that on purpose, restart the agent.',
+      ),
     },
   ]
 }
 
 export function listClockProblems(agent: AgentRecord, lacksTimeDaemon: boolean): NodeProblem[] {
   const advice = lacksTimeDaemon
-    ? 'Install a time daemon: apt-get install chrony'
-    : 'Check its time servers: netq show ntp'
+    ? advise('Install a time daemon', 'apt-get install chrony')
+    : advise('Check its time servers', 'netq show ntp')
   // The skew of a device is that of its poller, and no daemon can be installed on it.
   const hasAgent = !isPolled(agent)
   if (hasAgent && hasClockSkew(agent)) {
     const reason = `Its clock is ${formatAge(Math.abs(agent.skew))} ${agent.skew > 0 ? 'behind' : 'ahead'}.`
-    return [{ code: 'clock-skew', level: 'warning', title: 'Clock is off', reason, advice }]
+    return [{ code: 'clock-skew', level: 'warning', title: 'Clock is off', reason, ...advice }]
   }
   if (agent.info.ntpSync === false) {
     const reason = 'Its time daemon is not synchronized.'
-    return [{ code: 'clock-unsynchronized', level: 'warning', title: 'Clock may drift', reason, advice }]
+    return [{ code: 'clock-unsynchronized', level: 'warning', title: 'Clock may drift', reason, ...advice }]
   }
   const reason = 'No time daemon runs, so its clock may drift.'
   return hasAgent && lacksTimeDaemon
-    ? [{ code: 'no-time-daemon', level: 'hint', title: 'No time daemon', reason, advice }]
+    ? [{ code: 'no-time-daemon', level: 'hint', title: 'No time daemon', reason, ...advice }]
     : []
 }

@@ -34,6 +34,7 @@ export const NODES_SCHEMA = {
           title: stringSchema,
           reason: stringSchema,
           advice: stringSchema,
+          command: { ...nullableStringSchema, description: 'the command with which the advice ends' },
         }),
       ),
       description: "those of the node's reporting, worst first; faults of the network are alerts",

@@ -78,6 +78,9 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
   }
 }
 
+/** A failure of a command, whose message names the server. */
+export class EndpointError extends Error {}
+
 /**
  * Replaces ioredis errors such as "Command timed out" and "Unknown RESP type 72" with messages that name the
  * endpoint and the problem.
@@ -92,10 +95,11 @@ function translateCommandErrors(redis: Redis, endpoint: string, commandMs: numbe
     command.reject = (error) => {
       const options = { cause: error }
       if (error.message === 'Command timed out')
-        reject(Object.assign(new Error(timedOut, options), { code: 'ETIMEDOUT' }))
+        reject(Object.assign(new EndpointError(timedOut, options), { code: 'ETIMEDOUT' }))
       else if (isDisconnectError(error))
-        reject(Object.assign(new Error(closed, options), { code: 'ECONNRESET' }))
-      else reject(error.message.startsWith('Unknown RESP type') ? new Error(notRedis, options) : error)
+        reject(Object.assign(new EndpointError(closed, options), { code: 'ECONNRESET' }))
+      else
+        reject(error.message.startsWith('Unknown RESP type') ? new EndpointError(notRedis, options) : error)
     }
     return send(command, stream)
   }

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../base/platform/log.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
+import { EndpointError } from '../client/connection.ts'
 import type { DialedConnection, RedisDialer } from './dial.ts'
 
 /** A client's connections to the servers' Redis and Sentinel: one per endpoint, opened on demand. */
@@ -32,8 +33,7 @@ export class ServerConnectionPool {
       }
       return await redis.call(name, ...args).catch((error: unknown) => {
         const reason = errorMessage(error)
-        // Some errors already name the endpoint (store/client/connection.ts).
-        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`, { cause: error })
+        throw new Error(error instanceof EndpointError ? reason : `${key}: ${reason}`, { cause: error })
       })
     } catch (error) {
       this.drop(key, connecting)

@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
-import type { EventDraft, EventType, Row } from './table.ts'
+import type { EventDraft, EventKind, EventType, Row } from './table.ts'
 
 /**
  * Returns a field as message text: one line, without control characters, at most 120 characters. Returns
@@ -27,9 +27,15 @@ export function getFieldChange(
 export type EventBuilder = (severity: EventDraft['severity'], text: string, recovers?: boolean) => EventDraft
 
 /** @param prefix the start of every message about this object, e.g. `LINK: leaf01 swp5` */
-export function createEventBuilder(type: EventType, prefix: string, about: string): EventBuilder {
+export function createEventBuilder(
+  type: EventType,
+  prefix: string,
+  about: string,
+  kind?: EventKind,
+): EventBuilder {
   return (severity, text, recovers = false) => ({
     type,
+    ...(kind && { kind }),
     severity,
     message: `${prefix}: ${text}`,
     about,

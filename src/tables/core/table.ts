@@ -151,9 +151,16 @@ export const EVENT_TYPES = [
 ] as const
 export type EventType = (typeof EVENT_TYPES)[number]
 
+/**
+ * Marks the events that the notifier treats specially. A `lasting-state` is any other problem of the servers
+ * or of a validation that holds until its recovery.
+ */
+export type EventKind = 'server-status' | 'write-outage' | 'throttling' | 'lasting-state' | 'lost-changes'
+
 /** An event derived from a row change, before it has an ID and a time. */
 export interface EventDraft {
   readonly type: EventType
+  readonly kind?: EventKind
   readonly severity: 'INFO' | 'WARNING' | 'ERROR' | 'CRITICAL'
   /** A single line, e.g. `LINK: leaf01 swp5: state changed from up to down`. */
   readonly message: string

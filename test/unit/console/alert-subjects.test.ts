@@ -91,6 +91,8 @@ describe('with the alerts of the engine', () => {
     expect(await explainRows('bgp')).toEqual([['leaf01', alerts[0].summary]])
     const session = { kind: 'bgp', hostname: 'leaf01', peerName: '10.1.1.101', vrf: 'default' }
     expect(explain({ ...session, vrf: 'red' }, { ...session, peerName: '10.1.1.10' })).toEqual([])
+    const conditions = alerts[0].conditions.map((one) => ({ ...one, message: 'other words' }))
+    expect(findExplainingAlerts([{ ...alerts[0], conditions }], session)).toHaveLength(1)
   })
 
   test('a lost VTEP explains the paths of its tunnel', async () => {

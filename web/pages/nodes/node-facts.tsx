@@ -42,13 +42,11 @@ export function NodeLabels({ labels }: { readonly labels: readonly (readonly [st
   )
 }
 
-/** A command ends the advice, after a colon. */
-export function Advice({ problem: { advice } }: { readonly problem: NodeProblem }) {
-  const [, text, command] = /^(.*: )(.*[^.])$/.exec(advice) ?? []
-  if (command === undefined) return <>{advice}</>
+export function Advice({ problem: { advice, command } }: { readonly problem: NodeProblem }) {
+  if (!command) return <>{advice}</>
   return (
     <>
-      {text}
+      {advice.slice(0, -command.length)}
       <code class="node-command">{command}</code>
     </>
   )

@@ -1,7 +1,7 @@
 import { formatAge } from '../../../base/text/format/duration.ts'
 import type { AlertDetails, Event } from '../../../notifier/definitions/notifications.ts'
-import { LOST_CHANGES_KEY } from '../events/system-events.ts'
 import { foldConditions, type StoredAlert, type StoredCondition } from './alert.ts'
+import { isSessionPort } from './earlier-rows.ts'
 
 type EventWithoutId = Omit<Event, 'id'>
 
@@ -11,8 +11,8 @@ const MAX_NOTIFIED_CONDITIONS = 20
 const UNREPLACED_EVENT_TYPES: readonly string[] = ['Alert', 'Cluster', 'Validation', 'STP']
 
 /** Returns true if an alert notification takes the place of the event. */
-export const isReplacedByAlerts = ({ type, subject }: Pick<Event, 'type' | 'subject'>): boolean =>
-  !UNREPLACED_EVENT_TYPES.includes(type) && !(type === 'Agent' && subject.endsWith(` ${LOST_CHANGES_KEY}`))
+export const isReplacedByAlerts = ({ type, kind }: Pick<Event, 'type' | 'kind'>): boolean =>
+  !UNREPLACED_EVENT_TYPES.includes(type) && kind !== 'lost-changes'
 
 /** Returns the event for a change of an alert's row, if the change is a notification or its resolution. */
 export function toAlertEvent(
@@ -42,23 +42,20 @@ export function toCorrectionEvent(
   const describe = ({ summary, cause }: StoredAlert) => [summary, cause?.hostname, cause?.text].join('\n')
   if (describe(before) === describe(after)) return undefined
   const { escalatedFrom: _, ...notification } = sent
-  const event = toFiringEvent({ ...after, notification }, time, 'informed')
-  return {
-    ...event,
-    message: event.message.replace(': ', ': correction: '),
-    alert: { ...event.alert!, isCorrection: true },
-  }
+  return toFiringEvent({ ...after, notification }, time, 'informed', { isCorrection: true })
 }
 
 export function toFiringEvent(
   alert: StoredAlert,
   time: number,
   audience: 'recipients' | 'informed',
+  correction: Pick<AlertDetails, 'isCorrection'> = {},
 ): EventWithoutId {
   const { id, hostname, summary, notification } = alert
-  const details = { ...toAlertDetails(alert), routes: notification?.[audience] ?? {} }
+  const details = { ...toAlertDetails(alert), routes: notification?.[audience] ?? {}, ...correction }
+  const prefix = details.isCorrection ? 'correction: ' : ''
   const message = [
-    `ALERT ${id}: ${notification?.escalatedFrom ? `now ${details.severity}: ` : ''}${summary}`,
+    `ALERT ${id}: ${prefix}${notification?.escalatedFrom ? `now ${details.severity}: ` : ''}${summary}`,
     ...(notification?.update === undefined ? [] : [notification.update]),
     ...(details.cause === undefined ? [] : [`probable cause: ${details.cause}`]),
     `for details: netq show alerts ${id}`,
@@ -75,17 +72,15 @@ export function toFiringEvent(
   }
 }
 
-/** The fault of a session restates its condition, and the cause has the reason. */
-function isRestated({ scope, hostname, interface: port }: StoredCondition, alert: StoredAlert): boolean {
-  const isNamed = alert.summary.startsWith(`${hostname} ${port}: `)
-  return scope === 'session' && isNamed && alert.cause !== undefined
-}
+/** The summary of a session's fault says that it is down, and the cause has the reason. */
+const addsNothing = (condition: StoredCondition, alert: StoredAlert): boolean =>
+  condition.scope === 'session' && alert.cause !== undefined && isSessionPort(alert, condition)
 
 function toAlertDetails(alert: StoredAlert): AlertDetails {
   const { id, since, summary, headline, cause, labels, conditions, notification, resolvedAt } = alert
   const { rows: folded, omitted } = foldConditions(alert)
   const rows = folded
-    .filter((row, index) => row.clearedAt === undefined && !(index === 0 && isRestated(row, alert)))
+    .filter((row, index) => row.clearedAt === undefined && !(index === 0 && addsNothing(row, alert)))
     .map(({ message }) => message)
   const own = conditions.find(({ hostname }) => hostname === alert.hostname)
   return {

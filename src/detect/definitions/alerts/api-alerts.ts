@@ -1,6 +1,6 @@
 import type { Severity } from '../../../notifier/definitions/notifications.ts'
 import type { LostTraffic } from './alert-losses.ts'
-import type { AlertCondition, ExamplePath } from './condition.ts'
+import type { AlertCondition, BgpSessionName, ExamplePath } from './condition.ts'
 import type { AlertLoss } from './headline.ts'
 import type { toWaitsJson } from './waits.ts'
 
@@ -20,6 +20,8 @@ export interface ApiCondition
   extends Pick<AlertCondition, 'source' | 'name' | 'scope' | 'severity' | 'hostname' | 'message' | 'since'> {
   readonly interface: string | null
   readonly peer: string | null
+  /** Absent in the response of a site that runs release 0.5.0. */
+  readonly session?: BgpSessionName | null
   readonly examplePath: ExamplePath | null
   readonly clearedAt: number | null
   readonly title: string

@@ -38,6 +38,12 @@ export interface CheckItem {
   readonly subject: string
 }
 
+/** The neighbor of a BGP session is an address or an interface. */
+export interface BgpSessionName {
+  readonly vrf: string
+  readonly neighbor: string
+}
+
 /** One thing that is wrong, such as a failed session or a crossed threshold. An alert groups conditions. */
 export interface AlertCondition {
   /** Identifies the condition within its source, across runs and failovers. It holds no measured value. */
@@ -56,6 +62,8 @@ export interface AlertCondition {
   readonly peer?: string
   /** The further nodes that a check's message is about. */
   readonly namedNodes?: readonly string[]
+  /** Set by `check bgp`, except up to release 0.5.0. See `findBgpSession`. */
+  readonly session?: BgpSessionName
   readonly examplePath?: ExamplePath
   /** One printable line that names the host and the object: `leaf01 swp51: BGP session is down`. */
   readonly message: string

@@ -1,4 +1,4 @@
-import type { FaultKind } from './diagnosis.ts'
+import type { FaultKind, PortName } from './diagnosis.ts'
 
 /** Who lost what. */
 export interface AlertLoss {
@@ -20,6 +20,8 @@ export interface AlertHeadline {
   readonly kind?: FaultKind
   /** Set if the fault is a sentence whose subject is a node, and not one of its ports. */
   readonly isAboutNode?: true
+  /** The port of the session that has failed; null for any other fault. Absent up to release 0.5.0. */
+  readonly sessionPort?: PortName | null
   /** As of the latest notification. Absent if no loss is known. */
   readonly loss?: AlertLoss
   /** Set if the fault keeps returning, and its wording does not say so. */

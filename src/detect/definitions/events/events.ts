@@ -56,10 +56,10 @@ function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undef
 
 /** @param time in epoch milliseconds */
 export function draftToEvent(hostname: string, time: number, draft: EventDraft): EventWithoutId {
-  const { type, severity, message, about, recovers, isPlanned } = draft
+  const { type, kind, severity, message, about, recovers, isPlanned } = draft
   const subject = `${type} ${hostname} ${about}`
   const event = { time, hostname, type, severity, message, subject, recovers: recovers === true }
-  return isPlanned ? { ...event, isPlanned } : event
+  return { ...event, ...(kind && { kind }), ...(isPlanned && { isPlanned }) }
 }
 
 export function parseLoggedRow(json: string | undefined): Row | undefined {

@@ -17,7 +17,7 @@ import {
   formatFieldForEvent,
   getFieldChange,
 } from '../../../tables/core/event-builder.ts'
-import type { EventDraft, Row, TableChange } from '../../../tables/core/table.ts'
+import type { EventDraft, EventKind, Row, TableChange } from '../../../tables/core/table.ts'
 import { cableBalanceTable } from '../../../tables/link/cable-balance.ts'
 import { BASELINE_SERIES } from '../baseline.ts'
 import {
@@ -52,7 +52,7 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   const wasAlerting = isAlerting(before)
   const isNowAlerting = isAlerting(after)
   if (wasAlerting === isNowAlerting) return undefined
-  const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
+  const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name, 'lasting-state')
   const check = formatFieldForEvent(after, 'check') ?? name
   const [checked, failed] = ['judged', 'failed'].map((field) => formatFieldForEvent(after, field) ?? '?')
   if (isNowAlerting) {
@@ -149,7 +149,7 @@ function toLossEvent({ hostname, key, before, after }: KeyedRowChange): EventDra
   const reportedAt = after?.reportedAt
   if (typeof from !== 'number' || typeof reportedAt !== 'number' || reportedAt === before?.reportedAt)
     return undefined
-  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, key)
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, key, 'lost-changes')
   const text = `changes were lost between ${formatIsoSeconds(from)} and ${formatIsoSeconds(reportedAt)}`
   // A decommissioned host that returns has lost nothing but what the operator removed.
   const severity = after?.isNewHost ? 'INFO' : 'WARNING'
@@ -211,17 +211,19 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
   const buildEvent = createEventBuilder('Cluster', 'CLUSTER', key)
+  const buildAs = (eventKind: EventKind) => createEventBuilder('Cluster', 'CLUSTER', key, eventKind)
+  const buildState = buildAs('lasting-state')
   if (kind === 'master') return toMasterEvent(buildEvent, change)
-  if (kind === 'server') return toServerEvent(buildEvent, ip, change)
+  if (kind === 'server') return toServerEvent(buildAs('server-status'), ip, change)
   if (kind === SERVER_LIST_KEY) return toServerListEvent(buildEvent, change)
-  if (kind === 'writes') return toWritesEvent(buildEvent, change)
-  if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildEvent, kind, ip, change)
-  if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildEvent, ip || undefined, change)
+  if (kind === 'writes') return toWritesEvent(buildAs('write-outage'), change)
+  if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildState, kind, ip, change)
+  if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildState, ip || undefined, change)
   if (kind === AUDIT_SYSLOG_KEY) return toAuditSyslogEvent(buildEvent, change)
-  if (kind === AUDIT_FAILURE_KEY) return toAuditFailureEvent(buildEvent, change)
-  if (kind === 'held') return toThrottlingEvent(buildEvent, ip, change)
+  if (kind === AUDIT_FAILURE_KEY) return toAuditFailureEvent(buildState, change)
+  if (kind === 'held') return toThrottlingEvent(buildAs('throttling'), ip, change)
   if (kind === 'accepted') return toAcceptedHostsEvent(buildEvent, change)
-  if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildEvent, kind, change)
+  if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildState, kind, change)
   return undefined
 }
 

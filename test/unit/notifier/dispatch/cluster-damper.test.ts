@@ -1,13 +1,24 @@
 import { expect, test } from 'vitest'
+import { changeToEvent } from '../../../../src/detect/definitions/events/events.ts'
 import type { Event, Severity } from '../../../../src/notifier/channels/types.ts'
 import { ClusterDamper } from '../../../../src/notifier/dispatch/cluster-damper.ts'
 
 type Failure = readonly [about: string, severity: Severity, fromSeconds: number, toSeconds: number]
 
+const KINDS = { server: 'server-status', writes: 'write-outage', disk: 'lasting-state' }
+
 /** Lists what a receiver gets. The damper is restored every ten seconds, as after a failover. */
 function listSent(failures: readonly Failure[], isDamping = true): string[] {
   const events = failures.flatMap(([about, severity, from, to]): Event[] => {
-    const common = { id: '', hostname: 'ts', type: 'Cluster', subject: `Cluster ts ${about}`, message: about }
+    const kind = KINDS[about.split(' ')[0]]
+    const common = {
+      id: '',
+      hostname: 'ts',
+      type: 'Cluster',
+      kind,
+      subject: `Cluster ts ${about}`,
+      message: about,
+    }
     return [
       { ...common, time: from * 1000, severity, recovers: false },
       { ...common, time: to * 1000, severity: 'INFO', recovers: true },
@@ -72,9 +83,59 @@ test('a slow flap pages three times', () => {
 
 test('does not hold a recovery until a clock that was ahead has been reached', () => {
   const damper = new ClusterDamper()
-  const common = { id: '', hostname: 'ts', type: 'Cluster', subject: 'Cluster ts server a', message: '' }
+  const common = {
+    id: '',
+    hostname: 'ts',
+    type: 'Cluster',
+    kind: KINDS.server,
+    subject: 'server a',
+    message: '',
+  }
   const recovery: Event = { ...common, time: 4e10 + 1000, severity: 'INFO', recovers: true }
   damper.admit({ ...common, time: 4e10, severity: 'ERROR', recovers: false }, true)
   expect(damper.admit(recovery, true)).toBe(false)
   expect(damper.listDue(0)).toEqual([recovery])
+})
+
+/** Returns the event for a change of a cluster row, in other words. */
+function reword(key: string, before: object | undefined, after: object | undefined): Event {
+  const rows = { before: JSON.stringify(before), after: JSON.stringify(after) }
+  const event = changeToEvent({ hostname: 'ts', table: 'cluster', key, ...rows }, 0)!
+  return { ...event, id: '', subject: 'another subject', message: 'another message' }
+}
+
+test.each([
+  ['server 10.0.0.1', { status: 'ok' }, { status: 'Redis is down' }],
+  ['writes', { taken: true }, { taken: false }],
+  ['held 10.0.0.1', { state: 'quiet' }, { state: 'held' }],
+])('damps the events of the row `%s` whatever they say', (key, good, bad) => {
+  const damper = new ClusterDamper()
+  const events = [reword(key, good, bad), reword(key, bad, good), reword(key, good, bad)]
+  expect(events.map((event) => damper.admit(event, true))).toEqual([true, false, false])
+})
+
+test.each([
+  ['disk 10.0.0.1', { state: 'ok' }, { state: 'low' }],
+  ['memory 10.0.0.1', { state: 'ok' }, { state: 'low' }],
+  ['names', { state: 'quiet' }, { state: 'asked' }],
+  ['enrolment', { state: 'quiet' }, { state: 'asked' }],
+  ['pollers', { state: 'ok' }, { state: 'down' }],
+  ['poller 10.0.0.1', { state: 'ok' }, { state: 'down' }],
+  ['audit-failure', undefined, { server: 'syslog' }],
+  ['validation nightly', {}, { since: 1 }],
+])('keeps a silenced event of the row `%s` whatever it says', (key, good, bad) => {
+  const damper = new ClusterDamper()
+  const failure = reword(key, good, bad)
+  damper.admit(failure, true, true)
+  expect(damper.listDue(0)).toEqual([failure])
+})
+
+test('sends an event that release 0.5.0 held without a kind, and only once', () => {
+  const { kind: _, ...held } = reword('writes', { taken: false }, { taken: true })
+  const recurrence = { objects: ['writes'], returns: 0, longestPauseMs: 0 }
+  const incident = { rank: 3, width: 1, recurrence, members: { [held.subject]: { isOpen: true, held } } }
+  const damper = new ClusterDamper(JSON.stringify([[['writes', incident]], [], []]))
+  expect(damper.listDue(600_000)).toEqual([held])
+  damper.settle(held)
+  expect(damper.isIdle).toBe(true)
 })
