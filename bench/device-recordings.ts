@@ -138,9 +138,8 @@ async function scoreNetwork(
   }
   if (cpuMs.length === 0) return
   const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
-  const [found, expected] = (['found', 'expected'] as const).map((key) =>
-    sum([...scores.values()].map((score) => score[key])),
-  )
+  const found = sum([...scores.values()].map((score) => score.found))
+  const expected = sum([...scores.values()].map((score) => score.expected))
   const cpu = (sum(cpuMs) / cpuMs.length).toFixed(1)
   console.log(`${name}: ${found} of ${expected} expected rows; ${cpu} ms of CPU per device and minute`)
   for (const [table, score] of scores)

@@ -102,9 +102,11 @@ const planned: Mode = {
   pauseMs: SWITCHOVER_PAUSE_MS,
   targets: { p99: 120 },
   trial(cluster, load, n) {
-    const [a, b, c] = [n % 3, (n + 1) % 3, (n + 2) % 3].map((i) => cluster.addresses[i]!)
+    const a = cluster.addresses[n % 3]!
+    const b = cluster.addresses[(n + 1) % 3]!
+    const c = cluster.addresses[(n + 2) % 3]!
     return measureGap(load, async () => {
-      const { status, out } = await cluster.netq('ts02', 'config', 'ts', 'add', 'server', b!, a!, c!)
+      const { status, out } = await cluster.netq('ts02', 'config', 'ts', 'add', 'server', b, a, c)
       if (status !== 0) throw new Error(out)
     })
   },

@@ -128,7 +128,9 @@ function verifyScrape(gzip: Buffer, interfaces: number, report: BenchReport): vo
   const count = (prefix: string) => text.split(`\n${prefix}`).length - 1
   for (const metric of ['netq_interface_up{', 'netq_interface_receive_bytes_total{'])
     if (count(metric) !== interfaces) report.fail(`${count(metric)} series of ${metric}}, not ${interfaces}`)
-  const [plain, compressed] = [text, gzip].map(({ length }) => (length / 1e6).toFixed(1))
+  const toMegabytes = ({ length }: { length: number }) => (length / 1e6).toFixed(1)
+  const plain = toMegabytes(text)
+  const compressed = toMegabytes(gzip)
   report.note(
     `${interfaces} interfaces: ${count('netq_')} series, ${plain} MB of text, ${compressed} MB sent`,
   )

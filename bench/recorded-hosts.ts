@@ -58,7 +58,9 @@ function parseRoute(entry: string): Row[] {
   const destination = entry.split(' ')[Number(isLocal)]!
   if (/^(broadcast|multicast|anycast|ff00:)/.test(destination) || isLoopbackOrLinkLocal(destination))
     return []
-  const [any, hostLength] = entry.includes(' pref ') ? ['::/0', 128] : ['0.0.0.0/0', 32]
+  const isIpv6 = entry.includes(' pref ')
+  const any = isIpv6 ? '::/0' : '0.0.0.0/0'
+  const hostLength = isIpv6 ? 128 : 32
   const prefix =
     destination === 'default' ? any : destination.includes('/') ? destination : `${destination}/${hostLength}`
   const hops = entry.includes('nexthop') ? entry.split('nexthop').slice(1) : [entry]

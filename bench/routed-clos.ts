@@ -123,15 +123,14 @@ export class RoutedClos {
     for (const [i, host] of hosts.entries()) {
       // Each flow has a server and port of its own, in the IP version that alternates with each round.
       const sockets = (flows.get(i) ?? []).map((n, round): TableRow => {
-        const [address, peer] = [host, hosts[(7 * n + 31 + 60 * round) % hosts.length]!].map(
-          (one) => listHostIps(one)[round % 2]!,
-        )
+        const address = listHostIps(host)[round % 2]!
+        const peer = listHostIps(hosts[(7 * n + 31 + 60 * round) % hosts.length]!)[round % 2]!
         return [
           'socket',
           {
             kind: 'connect',
-            address: address!,
-            peer: peer!,
+            address: address,
+            peer: peer,
             port: SERVICE_PORTS[(n + round) % SERVICE_PORTS.length]!,
           },
         ]

@@ -224,7 +224,9 @@ try {
 async function main([first = '', ...rest]) {
   // A two-word target may need less setup than its first word.
   const own = `${first} ${rest[0]}`
-  const [name, args] = Object.hasOwn(targets, own) ? [own, rest.slice(1)] : [first, rest]
+  const hasTwoWords = Object.hasOwn(targets, own)
+  const name = hasTwoWords ? own : first
+  const args = hasTwoWords ? rest.slice(1) : rest
   if (Number.parseInt(process.versions.node, 10) < 18) {
     throw new SetupError(`Node 18 or newer is required, and this is ${process.version}. Nothing was changed.`)
   }

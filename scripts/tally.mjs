@@ -45,9 +45,10 @@ export function tally(results, status) {
  */
 export function mergeTallies(tallies) {
   const counts = tallies.map((lines) => (lines.at(-1)?.match(/\d+/g) ?? []).map(Number))
-  const [passed, failed, skipped] = [0, 1, 2].map((column) =>
-    counts.reduce((sum, count) => sum + (count[column] ?? 0), 0),
-  )
+  const sumColumn = (column) => counts.reduce((sum, count) => sum + (count[column] ?? 0), 0)
+  const passed = sumColumn(0)
+  const failed = sumColumn(1)
+  const skipped = sumColumn(2)
   return [
     ...tallies.flatMap((lines) => lines.slice(0, -1)),
     `${passed} passed, ${failed} failed, ${skipped} skipped`,

@@ -19,9 +19,10 @@ export const getPrivateNetwork = (address: string) =>
 /** Creates the namespace `inner` behind the namespace `outer`, which has `address` on eth0. */
 export function createNat(kind: NatKind, address: string, outer: string, inner: string): void {
   const { gateway, server, length } = getPrivateNetwork(address)
-  const [family, forwarding, nodad] = isIPv6(address)
-    ? ['ip6', 'ipv6/conf/all/forwarding', ' nodad']
-    : ['ip', 'ipv4/ip_forward', '']
+  const isV6 = isIPv6(address)
+  const family = isV6 ? 'ip6' : 'ip'
+  const forwarding = isV6 ? 'ipv6/conf/all/forwarding' : 'ipv4/ip_forward'
+  const nodad = isV6 ? ' nodad' : ''
   const batch = (namespace: string, ...lines: string[]) =>
     execFileSync('ip', ['-n', namespace, '-batch', '-'], { input: `${lines.join('\n')}\n` })
   execFileSync('ip', ['netns', 'add', inner])

@@ -265,7 +265,8 @@ Ctrl-C stops everything; the next start replays the recording again.
 }
 
 function formatNoLossHints({ master, replica }: { master: LabServer; replica: LabServer }): string {
-  const [onMaster, onReplica] = [master, replica].map(({ name }) => `${netq} --on ${name}`)
+  const onMaster = `${netq} --on ${master.name}`
+  const onReplica = `${netq} --on ${replica.name}`
   return formatHints(`Kill the master (${master.name}), and see that nothing is lost:`, [
     [`${onMaster} add snapshot before`, 'a last write to this master'],
     buildKillHint(master.name, resolvePaths(join(haLink, master.name))),

@@ -82,9 +82,9 @@ const configure = (context: readonly string[], ...lines: readonly string[]): Scr
   runVtysh([...context, ...lines]),
   runVtysh([...context, ...lines.map(negate)]),
 ]
-const [BGP, IPV4, EVPN] = [[], ['address-family ipv4 unicast'], ['address-family l2vpn evpn']].map(
-  (family) => ['router bgp', ...family],
-) as [string[], string[], string[]]
+const BGP = ['router bgp']
+const IPV4 = [...BGP, 'address-family ipv4 unicast']
+const EVPN = [...BGP, 'address-family l2vpn evpn']
 /** FRR applies an edited route map or prefix list after a delay. */
 const REFRESH: Scripts = ["vtysh -c 'clear bgp * soft'", "vtysh -c 'clear bgp * soft'"]
 

@@ -28,8 +28,9 @@ export async function compareWithPing(
   start: number,
 ): Promise<PingComparison> {
   const end = getTimeSeconds()
-  const [from, to] = [start, end].map((time) => new Date(1000 * time).toISOString())
-  const range = ['between', from!, 'and', to!, 'json']
+  const from = new Date(1000 * start).toISOString()
+  const to = new Date(1000 * end).toISOString()
+  const range = ['between', from, 'and', to, 'json']
   let outages: OutageJson[] = []
   const isRecorded = async () => {
     await delay(500)
@@ -76,7 +77,7 @@ export function assessComparison({ ping, outages, intervals }: PingComparison): 
     end: end ?? Infinity,
   }))
   const dropped = intervals.filter(({ state }) => state === 'dropped' || state === 'partial')
-  const [byOutages, byTrace] = [listed, dropped].map((spans) => {
+  const compareWithPing = (spans: readonly Span[]) => {
     const offsets = ping.map((loss) => findOffsets(loss, spans))
     const extra = spans.filter(
       (span) => span.end - span.start > TOLERANCE_S && findOffsets(span, ping).length === 0,
@@ -88,13 +89,15 @@ export function assessComparison({ ping, outages, intervals }: PingComparison): 
         offsets.every((pair) => pair.length > 0 && pair.every((one) => Math.abs(one) <= TOLERANCE_S)),
       text: [...texts, ...(extra.length > 0 ? [`${extra.length} more`] : [])].join(', ') || 'none',
     }
-  })
+  }
+  const byOutages = compareWithPing(listed)
+  const byTrace = compareWithPing(dropped)
   const lost = ping.map(({ start, end }) => `${(end - start).toFixed(1)} s`).join(', ') || 'nothing'
   const isModeled = modeled.length > 0 || outages.length === 0
   return {
-    line: `the ping lost ${lost}; start/end of ${outages.length} listed${isModeled ? '' : ' by probes'} ${byOutages!.text}; of the trace ${byTrace!.text}`,
+    line: `the ping lost ${lost}; start/end of ${outages.length} listed${isModeled ? '' : ' by probes'} ${byOutages.text}; of the trace ${byTrace.text}`,
     isModeled,
-    outagesAgree: byOutages!.agrees,
-    traceAgrees: byTrace!.agrees,
+    outagesAgree: byOutages.agrees,
+    traceAgrees: byTrace.agrees,
   }
 }

@@ -50,7 +50,8 @@ async function expectHealed(fault: string, node: LabNode, before: string): Promi
   await until(
     `${fault} is healed`,
     async () => {
-      const [was, is] = [before, await node.script(DUMP_CONFIG_SCRIPT)].map((text) => text.split('\n'))
+      const was = before.split('\n')
+      const is = (await node.script(DUMP_CONFIG_SCRIPT)).split('\n')
       const gone = was!.filter((line) => !is!.includes(line)).map((line) => `gone: ${line}`)
       const left = is!.filter((line) => !was!.includes(line)).map((line) => `left behind: ${line}`)
       if (gone.length + left.length === 0) return true

@@ -104,18 +104,20 @@ export class Machine implements CommandTarget {
   /** Powers it on and waits until it has booted. */
   async boot(): Promise<void> {
     const { base, folder, network, netAdmin } = this.options
-    const [root, upper, work] = ['root', 'upper', 'work'].map((name) => join(folder, name))
+    const root = join(folder, 'root')
+    const upper = join(folder, 'upper')
+    const work = join(folder, 'work')
     // `volatile` skips fsync, which proves nothing here: the host's page cache survives `cutPower`. The
     // kernel marks such a disk, and does not mount it again while the mark exists.
     const disk = `lowerdir=${base},upperdir=${upper},workdir=${work},volatile`
-    rmSync(join(work!, 'work/incompat/volatile'), { recursive: true, force: true })
+    rmSync(join(work, 'work/incompat/volatile'), { recursive: true, force: true })
     const argv = [
       ...['--quiet', '--boot', `--directory=${root}`, `--machine=${this.name}`, '--console=read-only'],
       ...[`--network-namespace-path=${network}`, '--resolv-conf=off', '--register=no', '--keep-unit'],
       ...(this.options.binds ?? []).map((bind) => `--bind=${bind}`),
       ...(netAdmin ? ['--capability=CAP_NET_ADMIN'] : []),
     ]
-    const become = ['sh', '-c', BOOT_SCRIPT, 'sh', this.groups().join(' '), disk, root!, ...argv]
+    const become = ['sh', '-c', BOOT_SCRIPT, 'sh', this.groups().join(' '), disk, root, ...argv]
     const console = openSync(join(folder, 'console'), 'a')
     this.nspawn = spawn('unshare', ['--mount', '--propagation', 'private', ...become], {
       detached: true,

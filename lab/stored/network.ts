@@ -103,6 +103,7 @@ export class FakeStar {
 type PortEnd = readonly [host: string, node: number, port: number]
 
 function toMac(node: number, port: number): string {
-  const [high, low] = [node, port].map((number) => String(number).padStart(2, '0'))
+  const high = String(node).padStart(2, '0')
+  const low = String(port).padStart(2, '0')
   return `02:00:00:00:${high}:${low}`
 }

@@ -96,7 +96,9 @@ export class Glewlwyd {
 
   /** Returns the path of the configuration file. */
   private writeFiles(): string {
-    const [database, webapp, config] = ['db', 'webapp', 'conf'].map((name) => join(this.directory, name))
+    const database = join(this.directory, 'db')
+    const webapp = join(this.directory, 'webapp')
+    const config = join(this.directory, 'conf')
     const db = new DatabaseSync(database)
     db.exec(`BEGIN; ${readFileSync(SCHEMA, 'utf8')}; COMMIT`)
     db.exec(`UPDATE g_user_module_instance SET gumi_parameters = json_set(gumi_parameters,

@@ -11,7 +11,8 @@ export function describeVictims({
 }: ApiAlert): string | undefined {
   const isCutOff = affected.length > 0
   if (!isCutOff && !loss) return undefined
-  const [names, count] = isCutOff ? [affected, affectedCount] : [loss!.victims, loss!.victimCount]
+  const names = isCutOff ? affected : loss!.victims
+  const count = isCutOff ? affectedCount : loss!.victimCount
   const who = formatNames(names, MAX_NAMED_VICTIMS, 'other node', count)
   // The latest notification was sent before they were cut off.
   if (!loss || (isCutOff && loss.service === 'redundancy')) return `${who} lost traffic`

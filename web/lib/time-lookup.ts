@@ -30,7 +30,8 @@ export function describeTimeError(error: FetchError, zone: TimeZoneChoice): stri
   const time = readTimeFact(error, 'time')
   const start = getHistoryStart(error)
   if (time === undefined || start === undefined) return error.message
-  const [timeText, startText] = [time, start].map((ms) => formatAbsoluteTime(ms, zone))
+  const timeText = formatAbsoluteTime(time, zone)
+  const startText = formatAbsoluteTime(start, zone)
   return `No history for ${timeText}: history on this server starts at ${startText}.`
 }
 

@@ -138,12 +138,12 @@ export class UmlMachine implements CommandTarget {
         return { out: '', err: `${this.name} did not respond to: ${script}`, status: 255 }
       await sleep(POLL_INTERVAL_MS)
     }
-    const [out = '', err = '', status] = ['out', 'err', 'status'].map((name) => {
+    const take = (name: string) => {
       const text = readFileSync(file(name), 'utf8')
       rmSync(file(name))
       return text
-    })
-    return { out, err, status: Number(status) }
+    }
+    return { out: take('out'), err: take('err'), status: Number(take('status')) }
   }
 
   /** Runs a script without a practical time limit, and passes on its lines as they appear. */

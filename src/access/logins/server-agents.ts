@@ -35,7 +35,8 @@ async function tendLogins(deps: ServerAgentDeps, observed: Observation): Promise
   const { records, hasLeft, isListed, isMaster } = observed
   const audit = (action: string, args: Record<string, string>) =>
     deps.audit({ user: 'netq', source: 'system', result: 'succeeded', action, arguments: args })
-  const [secret, token = '-'] = [paths.agentSecret, paths.agentToken].map(hashFile)
+  const secret = hashFile(paths.agentSecret)
+  const token = hashFile(paths.agentToken) ?? '-'
   if (secret && isListed) {
     const agent = { server, secret, token }
     if (records[fingerprint] !== formatServerAgent(agent)) {

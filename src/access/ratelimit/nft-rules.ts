@@ -178,7 +178,8 @@ export function buildNftRuleset(
   serviceUids: string,
 ): string {
   const address = addresses.store
-  const [to, toQueries] = [address, addresses.queries].map((ip) => (ip ? `${family} daddr ${ip} ` : ''))
+  const to = address ? `${family} daddr ${address} ` : ''
+  const toQueries = addresses.queries ? `${family} daddr ${addresses.queries} ` : ''
   const store = `tcp dport { ${formatStorePorts('redis', 'sentinel')} }`
   const input = [
     `${to}${family} saddr != @exempt ${store} jump police`,

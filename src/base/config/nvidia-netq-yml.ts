@@ -64,7 +64,8 @@ export function readNvidiaServers(
   const server = result.data['netq-agent']?.server
   const lists = [backend?.server, backend?.servers, server, agent.servers].filter(Array.isArray)
   if (new Set(lists.map((list) => list.map(String).map(normalizeServerAddress).sort().join())).size > 1) {
-    const [path, name] = backend ? [['backend'], 'backend'] : [['netq-agent', 'server'], 'server']
+    const path = backend ? ['backend'] : ['netq-agent', 'server']
+    const name = backend ? 'backend' : 'server'
     const message = `\`${name}\` and \`netq-agent\` name different servers: keep one list, or ${SET_SERVERS}`
     issues.push(createConfigIssue(file, path, message))
   }

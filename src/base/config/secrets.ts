@@ -115,12 +115,13 @@ const parseKey = (text: string | undefined) => parseField(text, 'key', KEY_PATTE
 export function repairSecrets(paths: InstallPaths, warn: Warn): void {
   const { secrets, secretsCopy } = paths
   if (!lstatSync(secrets, { throwIfNoEntry: false })) return
-  const [primary, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
+  const primary = readVersionedFile('secrets', secrets)
+  const copy = readVersionedFile('secrets', secretsCopy)
   if (parseKey(primary)) {
-    if (primary !== copy) writeRecoveryCopy(secretsCopy, primary!)
+    if (primary !== copy) writeRecoveryCopy(secretsCopy, primary)
   } else if (parseKey(copy)) {
     const quarantinePath = quarantineFile(secrets)
-    replaceFile(secrets, copy!, 0o600)
+    replaceFile(secrets, copy, 0o600)
     warn(
       `${secrets} was corrupt and has been restored from ${secretsCopy}; the corrupt file was moved to ${quarantinePath}`,
     )

@@ -54,10 +54,9 @@ export function toErrorReply(error: unknown, log: Pick<Logger, 'warning' | 'erro
   if (error instanceof HttpError) return error.reply
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   if (isUnexpectedError(error)) return toProblemReply(reportUnexpectedError(error, log))
-  const [code, seconds] =
-    error instanceof OverloadedError
-      ? ['busy', error.retryAfterSeconds]
-      : ['unavailable', RETRY_AFTER_SECONDS]
+  const isOverloaded = error instanceof OverloadedError
+  const code = isOverloaded ? 'busy' : 'unavailable'
+  const seconds = isOverloaded ? error.retryAfterSeconds : RETRY_AFTER_SECONDS
   if (code === 'unavailable') log.warning(errorMessage(error))
   return toProblemReply(createProblem(503, code, errorMessage(error)), {
     headers: { 'retry-after': String(seconds) },

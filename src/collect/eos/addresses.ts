@@ -79,10 +79,12 @@ export function parseForwarding(outputs: EosOutputs): ParsedRows | undefined {
   // Older releases omit the default VRF.
   if (!vrfs.default) return undefined
   return buildRows(forwardingTable, parseInterfaces(outputs).items, ({ name, vrf = '' }) => {
-    const [ipv4Forwarding, ipv6Forwarding] = ['ipv4', 'ipv6'].map((family) => {
+    const isRouting = (family: string) => {
       const state = toText(getAt(vrfs, vrf, 'protocols', family, 'routingState'))
       return state === undefined ? null : state === 'up'
-    })
+    }
+    const ipv4Forwarding = isRouting('ipv4')
+    const ipv6Forwarding = isRouting('ipv6')
     return { interface: name, ipv4Forwarding, ipv6Forwarding }
   })
 }
@@ -103,10 +105,10 @@ export function parseLinkDetails(outputs: EosOutputs): ParsedRows {
   return buildRows(linkDetailsTable, parseInterfaces(outputs).items, (item) => {
     const anycastAddresses = toSortedSet(listAddresses(item).flatMap((one) => (one.isAnycast ? one.ip : [])))
     const mlagId = toInteger(mlagIds.get(item.name) ?? findSetting(item.config, /^mlag (\d+)$/))
-    const [aclIn, aclOut] = [
-      /^(?:ip|ipv6|mac) access-group (\S+) in$/,
-      /^(?:ip|ipv6|mac) access-group (\S+) out$/,
-    ].map((pattern) => toSortedSet(listSettings(item.config, pattern)).join(', ') || undefined)
+    const listAcls = (pattern: RegExp) =>
+      toSortedSet(listSettings(item.config, pattern)).join(', ') || undefined
+    const aclIn = listAcls(/^(?:ip|ipv6|mac) access-group (\S+) in$/)
+    const aclOut = listAcls(/^(?:ip|ipv6|mac) access-group (\S+) out$/)
     const isGateway = anycastAddresses.length > 0
     const mlagPeering = item.name === peering || undefined
     if (!isGateway && mlagId === undefined && !aclIn && !aclOut && !mlagPeering) return []

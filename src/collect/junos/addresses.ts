@@ -129,11 +129,11 @@ export function parseLinkDetails(outputs: JunosOutputs): ParsedRows | undefined 
         ]
   return buildRows(linkDetailsTable, items, (item) => {
     const anycastAddresses = toSortedSet(listVirtualGateways(item).map(({ ip }) => ip))
-    const [aclIn, aclOut] = ['input', 'output'].map(
-      (direction) =>
-        toSortedSet(listSections(item).flatMap((section) => listFilters(section, direction))).join(', ') ||
-        undefined,
-    )
+    const listAcls = (direction: string) =>
+      toSortedSet(listSections(item).flatMap((section) => listFilters(section, direction))).join(', ') ||
+      undefined
+    const aclIn = listAcls('input')
+    const aclOut = listAcls('output')
     if (anycastAddresses.length === 0 && !aclIn && !aclOut) return []
     const family = anycastAddresses.some((ip) => !ip.includes(':')) ? 'v4' : 'v6'
     const mac = toMac(findSetting(item.config, new RegExp(`^virtual-gateway-${family}-mac (\\S+)$`)))

@@ -126,9 +126,9 @@ export function parseLldp({ lldp }: JunosOutputs): ParsedRows {
   const entries = requireEntries(lldp, 'lldp-neighbors-information', 'lldp-neighbor-information')
   return buildRows(lldpTable, entries, (entry) => {
     const get = (name: string) => getText(entry, `lldp-${name}`)
-    const [id, description, chassis] = ['port-id', 'port-description', 'chassis-id'].map((name) =>
-      get(`remote-${name}`),
-    )
+    const id = get('remote-port-id')
+    const description = get('remote-port-description')
+    const chassis = get('remote-chassis-id')
     const isNamed = get('remote-port-id-subtype') === 'Interface name'
     const portMac = isNamed ? undefined : toMac(id)
     // Junos sends its ifIndex as the ID.

@@ -69,12 +69,10 @@ function toOpticsReading(module: unknown, [prefix, ...keys]: readonly string[]):
   const read = (parent: unknown) => keys.flatMap((key) => getReading(parent, key) ?? []).slice(0, 1)
   const lanes = listElements(module, 'optics-diagnostics-lane-values').flatMap(read)
   const values = lanes.length > 0 ? lanes : read(module)
-  const [highAlarm, lowAlarm, highWarning, lowWarning] = [
-    'high-alarm',
-    'low-alarm',
-    'high-warn',
-    'low-warn',
-  ].map((limit) => getReading(module, `${prefix}-${limit}-threshold`))
+  const highAlarm = getReading(module, `${prefix}-high-alarm-threshold`)
+  const lowAlarm = getReading(module, `${prefix}-low-alarm-threshold`)
+  const highWarning = getReading(module, `${prefix}-high-warn-threshold`)
+  const lowWarning = getReading(module, `${prefix}-low-warn-threshold`)
   return values.length > 0 ? { values, highAlarm, lowAlarm, highWarning, lowWarning } : undefined
 }
 

@@ -150,7 +150,8 @@ const toFlag = (value: MaybeValue): boolean | null => (value === 1 ? true : valu
 
 /** IP-MIB has one setting for all interfaces. */
 export function toForwardingReading(scalars: IpScalars, { byIndex }: InterfaceDirectory): TableReading {
-  const [ipv4Forwarding, ipv6Forwarding] = [scalars.ipv4Forwarding, scalars.ipv6Forwarding].map(toFlag)
+  const ipv4Forwarding = toFlag(scalars.ipv4Forwarding)
+  const ipv6Forwarding = toFlag(scalars.ipv6Forwarding)
   if (ipv4Forwarding === null || byIndex.size === 0) return NOT_PROVIDED
   const rows = [...byIndex.values()].map(({ name }) => ({ interface: name, ipv4Forwarding, ipv6Forwarding }))
   return toReading(forwardingTable, rows)

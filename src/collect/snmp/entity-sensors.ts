@@ -102,9 +102,8 @@ async function readCatalog(
   const getLimits = await readLimits(mib, system)
   const toUniqueName = createNameNumberer()
   return indexes.flatMap((index) => {
-    const [name, description] = [names.name, names.description].map((column) =>
-      toText(column.get(index), 100),
-    )
+    const name = toText(names.name.get(index), 100)
+    const description = toText(names.description.get(index), 100)
     if (TRANSCEIVER_SENSOR.test(`${name} ${description}`)) return []
     const scale = toInteger(units.scale.get(index)) ?? UNIT_SCALE
     return {

@@ -91,7 +91,9 @@ function parseInetIndex(index: string): Destination {
 /** The index is the destination, its mask, the type of service, and the next hop. */
 function parseCidrIndex(index: string): Destination {
   const arcs = toArcs(index)
-  const [network, mask, gateway] = [arcs.slice(0, 4), arcs.slice(4, 8), arcs.slice(9)].map(formatAddress)
+  const network = formatAddress(arcs.slice(0, 4))
+  const mask = formatAddress(arcs.slice(4, 8))
+  const gateway = formatAddress(arcs.slice(9))
   return { network, length: toPrefixLength(mask), gateway }
 }
 

@@ -124,10 +124,11 @@ function compileConditions(
   columns: ReadonlyMap<string, SnmpColumn>,
 ): (index: string) => boolean {
   const tests = where.map(({ oid, is = ['*'], not = [] }) => {
-    const [wanted, unwanted] = [is, not].map((globs) => globs.map((glob) => compileGlob(glob.toLowerCase())))
+    const wanted = is.map((glob) => compileGlob(glob.toLowerCase()))
+    const unwanted = not.map((glob) => compileGlob(glob.toLowerCase()))
     return (index: string) => {
       const text = oid === undefined ? index : toLowercaseText(columns.get(oid)!.get(index))
-      return wanted!.some((matches) => matches(text)) && !unwanted!.some((matches) => matches(text))
+      return wanted.some((matches) => matches(text)) && !unwanted.some((matches) => matches(text))
     }
   })
   return (index) => tests.every((test) => test(index))

@@ -2,7 +2,7 @@
 
 import { isLinkLocal } from '../../base/text/net/ip.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
+import { type Row, type StoredRow, type Table, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
@@ -69,9 +69,10 @@ export function classifyAddress(
   if (!isLoopback(row)) return 'own'
   const ip = toBareAddress(row)
   const isIpv6 = ip.includes(':')
-  const [sessions, details, ospf] = [bgpTable, bgpDetailsTable, ospfTable].map((table) =>
-    snapshot.rows(table, hostname)?.map((stored) => stored.row),
-  )
+  const listRows = (table: Table) => snapshot.rows(table, hostname)?.map((stored) => stored.row)
+  const sessions = listRows(bgpTable)
+  const details = listRows(bgpDetailsTable)
+  const ospf = listRows(ospfTable)
   // Without them, the conflict stands.
   if (!sessions || !details || !ospf) return 'own'
   const routerIds = new Set([...details, ...ospf].map(({ routerId }) => routerId))

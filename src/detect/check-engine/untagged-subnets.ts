@@ -102,7 +102,8 @@ const getIndex = memoizeByIdentity((subnets: readonly string[]) => new SubnetInd
 
 /** Returns undefined if either list is empty. */
 export function compareSubnets(a: readonly string[], b: readonly string[]): SubnetRelation | undefined {
-  const [shorter, longer] = a.length < b.length ? [a, b] : [b, a]
+  const shorter = a.length < b.length ? a : b
+  const longer = a.length < b.length ? b : a
   if (shorter.length === 0) return undefined
   // The usual case needs no index.
   if (longer.length === 1) {

@@ -162,7 +162,8 @@ function isMlagPeering(snapshot: NetworkState, { hostname, row }: StoredRow): bo
   if (snapshot.findRows(linkDetailsTable, hostname, 'interface', row.interface)[0]?.row.mlagPeering)
     return true
   const { peerIp, backupIp } = snapshot.rows(clagTable, hostname)?.[0]?.row ?? {}
-  const [subnet, peer] = [row.address, peerIp ?? backupIp].map((text) => parsePrefix(String(text)))
+  const subnet = parsePrefix(String(row.address))
+  const peer = parsePrefix(String(peerIp ?? backupIp))
   return Boolean(subnet && peer && containsSubnet(subnet, peer)) && !isManagementPort(String(row.interface))
 }
 

@@ -256,7 +256,8 @@ export const bgpCheck: CheckDefinition = {
     }),
     // Keepalives are small, so the session stays up while large packets are dropped.
     createPeerComparisonTest('Interface MTU', [linkTable, addressTable], (localEnd, remoteEnd, snapshot) => {
-      const [local, remote] = [localEnd, remoteEnd].map((end) => findSessionInterface(end, snapshot)?.mtu)
+      const local = findSessionInterface(localEnd, snapshot)?.mtu
+      const remote = findSessionInterface(remoteEnd, snapshot)?.mtu
       if (typeof local !== 'number' || typeof remote !== 'number') return undefined
       if (mayDifferByHeaders(snapshot, [localEnd.hostname, remoteEnd.hostname], [local, remote]))
         return undefined

@@ -47,9 +47,8 @@ export function listLostPairs({ rule, samples }: EvaluatedRule, problem: RulePro
     const [first, last] = parsePortRange(range)
     const isSample = typeof port === 'number' && problem.entrance === undefined
     if (isSample && !includesPort([range], port)) return []
-    const [start, end] = isSample
-      ? [port, Math.min(last + 1, ...samples.filter((one) => one > port))]
-      : [first, last + 1]
+    const start = isSample ? port : first
+    const end = isSample ? Math.min(last + 1, ...samples.filter((one) => one > port)) : last + 1
     const ports = Array.from({ length: isSample || rule.ports ? end - start : 0 }, (_, i) => start + i)
     return [
       [`${rule.name} ${range}`, ports] as const,

@@ -107,9 +107,9 @@ export class CulpritTally {
   createEvaluator(selected: ReadonlySet<string>): (hostname: string) => HostTestOutcome {
     const isUnadvertised = this.createWithdrawalTest()
     const blamed = this.flows.map((flow) => {
-      const [culprit, code] = isUnadvertised(flow)
-        ? [this.findUnrouted(flow).hostname, 'unadvertised']
-        : [this.findCulprit(flow.end), flow.end.stop.reason.code]
+      const isUnrouted = isUnadvertised(flow)
+      const culprit = isUnrouted ? this.findUnrouted(flow).hostname : this.findCulprit(flow.end)
+      const code = isUnrouted ? 'unadvertised' : flow.end.stop.reason.code
       return { flow, culprit, code }
     })
     const groups = Map.groupBy(blamed, ({ culprit, code }) => `${culprit}\t${code}`)

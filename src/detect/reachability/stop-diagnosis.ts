@@ -104,9 +104,11 @@ export function formatSentence(stop: PathStop): string {
 
 /** A trace speaks of one packet, and a title of the object. */
 function formatDropTitle(stop: PathStop): string | undefined {
-  const [hostname, vrf, type, prefix, rule] = ['hostname', 'vrf', 'type', 'prefix', 'rule'].map((name) =>
-    getFact(stop, name),
-  )
+  const hostname = getFact(stop, 'hostname')
+  const vrf = getFact(stop, 'vrf')
+  const type = getFact(stop, 'type')
+  const prefix = getFact(stop, 'prefix')
+  const rule = getFact(stop, 'rule')
   switch (stop.reason.code) {
     case 'route-to-nowhere':
       return `${hostname} drops ${prefix}${vrf === 'default' ? '' : ` in VRF ${vrf}`} (${type} route)`

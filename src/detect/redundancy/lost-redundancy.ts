@@ -86,7 +86,9 @@ const listNodes = (point: SinglePoint): string[] =>
 
 function describePoint(point: SinglePoint, hostname: string): string {
   if (typeof point === 'string') return point
-  const [near, far] = point.peer?.hostname === hostname ? [point.peer, point] : [point, point.peer]
+  const isPeerNear = point.peer?.hostname === hostname
+  const near = isPeerNear ? point.peer! : point
+  const far = isPeerNear ? point : point.peer
   return `one link, ${near.hostname === hostname ? near.interface : formatPort(near)}${far ? ` to ${formatPort(far)}` : ''}`
 }
 

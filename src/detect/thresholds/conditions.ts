@@ -55,7 +55,8 @@ export function describeBreach(
   const subject = `${hostname}${label && ` ${truncatePrintable(label)}`}: ${quantities?.[event.metric] ?? event.quantity}`
   if (state !== undefined && event.fixedThreshold !== undefined)
     return `${subject} became ${truncatePrintable(state)}`
-  const [verb, side] = event.bound === 'upper' ? ['rose', 'above'] : ['fell', 'below']
+  const verb = event.bound === 'upper' ? 'rose' : 'fell'
+  const side = event.bound === 'upper' ? 'above' : 'below'
   const limit = rule.threshold === undefined ? "the module's limit" : 'the threshold'
   const shown = formatQuantity(roundValue(value, threshold), event)
   return `${subject} ${verb} to ${shown}, ${side} ${limit} of ${formatQuantity(threshold, event)}`

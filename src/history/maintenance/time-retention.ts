@@ -64,8 +64,8 @@ function readSizeCutoff(db: HistoryDb, limits: LimitOverrides, title: string, na
  * @returns the number of chunks deleted
  */
 export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): number {
-  const [hostFilter, values] =
-    host === undefined ? ['true', [cutoff, cutoff]] : ['host = ?', [host, cutoff, cutoff]]
+  const hostFilter = host === undefined ? 'true' : 'host = ?'
+  const values = host === undefined ? [cutoff, cutoff] : [host, cutoff, cutoff]
   let chunks = db.sql.run(
     `delete from piece where ${hostFilter} and ms < ? and exists (select 1 from piece as next
        where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?

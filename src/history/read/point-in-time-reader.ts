@@ -100,9 +100,8 @@ export class PointInTimeReader implements StoreReader {
     options: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
     const { lookup, countsKeys } = options
-    const [isWanted, others] = countsKeys
-      ? [undefined, options]
-      : [options.isWanted, { ...options, isWanted: undefined }]
+    const isWanted = countsKeys ? undefined : options.isWanted
+    const others = countsKeys ? options : { ...options, isWanted: undefined }
     const mayHaveValue = lookup && tables.length === 1 ? createLookupFilter(tables[0]!, lookup) : undefined
     for (const host of hostnames) {
       for (const table of tables) {

@@ -83,10 +83,9 @@ export class CablingIslands {
 
   /** Nodes that seem apart even without the failure are joined in a way that is not modeled. */
   createRerouteTest(failure: Failure): RerouteTest {
-    const [before, after] = [{ nodes: new Set<string>(), ports: new Set<Port>() }, failure].map((one) =>
-      this.createPathTest(one),
-    )
-    return (from, to) => after!(from, to) || !before!(from, to)
+    const before = this.createPathTest({ nodes: new Set<string>(), ports: new Set<Port>() })
+    const after = this.createPathTest(failure)
+    return (from, to) => after(from, to) || !before(from, to)
   }
 
   /** A new path leads from a host to its routers, among routers, and to a host. It crosses no other host. */

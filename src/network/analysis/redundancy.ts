@@ -230,10 +230,11 @@ function discountShortcut(
     snapshot.explainStale([linkTable, ...ROUTING_PROTOCOL_TABLES], name) !== undefined
   if (!point.peer) return isUnread(point.neighbor) ? 'unknown' : result
   const listShared = (toName: (port: Port) => string | undefined) => {
-    const [near, far] = [point, point.peer!].map(
-      ({ hostname }) => new Set(ports.list(hostname).filter(carriesData).map(toName)),
-    )
-    return [...near!.intersection(far!)].filter((name) => name !== undefined)
+    const listNames = ({ hostname }: { hostname: string }) =>
+      new Set(ports.list(hostname).filter(carriesData).map(toName))
+    const near = listNames(point)
+    const far = listNames(point.peer!)
+    return [...near.intersection(far)].filter((name) => name !== undefined)
   }
   if (listShared(({ peer }) => peer?.hostname).some((name) => endpoints.routerNames.has(name))) return []
   return listShared(({ neighbor }) => neighbor).some(isUnread) ? 'unknown' : result

@@ -1,4 +1,5 @@
 import { formatIp, isLinkLocal, parsePrefix } from '../../base/text/net/ip.ts'
+import type { Table } from '../../tables/core/table.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
@@ -33,9 +34,10 @@ export function filterResolution(
     !frame.hops.some((hop, i) => i >= first && network.getFilter(hop.hostname))
   )
     return frame
-  const [entry, state] = [neighborTable, neighborStateTable].map((table) =>
-    network.findRows(table, hostname, 'ipAddress', ip).find((row) => row.interface === neighbor.interface),
-  )
+  const findEntry = (table: Table) =>
+    network.findRows(table, hostname, 'ipAddress', ip).find((row) => row.interface === neighbor.interface)
+  const entry = findEntry(neighborTable)
+  const state = findEntry(neighborStateTable)
   // The graph, whose paths have no packet, has no use for a doubt.
   if (entry && (!start.packet || entry.remote || state?.state === 'permanent')) return frame
   const version = getIpVersion(ip)

@@ -33,7 +33,8 @@ export function findBridgeCrossing(
   to: TaggedPort | undefined,
   withDoubtful: boolean,
 ): BridgeCrossing | undefined {
-  const [input, output] = [from, to].map((port) => port && findBridgePort(network, hostname, port))
+  const input = from && findBridgePort(network, hostname, from)
+  const output = to && findBridgePort(network, hostname, to)
   const bridge = (input ?? output)?.bridge
   if (bridge === undefined) return undefined
   const { hooks } = network.getFilter(hostname)!.ruleset

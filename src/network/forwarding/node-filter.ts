@@ -201,7 +201,8 @@ export class NodeFilter {
         : { packet: before, warnings: [], stop: toDrop('filter-rule', rule) }
     }
     const { translation, doubt, rewrite, routeMark } = result
-    const [guess, limit] = [result.guess, result.limit].map((rule) => rule && this.describe(rule))
+    const guess = result.guess && this.describe(result.guess)
+    const limit = result.limit && this.describe(result.limit)
     const warnings = doubt ? [pathWarnings.create('filter-unverified', this.describe(rewrite ?? doubt))] : []
     let packet = this.applyChanges(before, seen, result)
     if (translation) {

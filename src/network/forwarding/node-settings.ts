@@ -80,9 +80,8 @@ export class NodeSettings {
 
   /** True if something other than the node's known rules may mark a packet, such as a tc filter. */
   mayMarkUnseen(hostname: string): boolean {
-    const [chains, filters] = [rulesetTable, packetFilterTable].map((table) =>
-      this.snapshot.rows(table, hostname),
-    )
+    const chains = this.snapshot.rows(rulesetTable, hostname)
+    const filters = this.snapshot.rows(packetFilterTable, hostname)
     const isReported = Boolean(chains?.length || this.snapshot.rows(forwardingTable, hostname)?.length)
     return (
       !isReported ||

@@ -55,9 +55,9 @@ export function listFilteredPorts(
     const { hostname } = hop
     const hooks = network.getFilter(hostname)?.ruleset.hooks
     if (!hooks || network.findBlocker(hostname, linkTable)) continue
-    const [isFromTunnel, isToTunnel] = [hopIndex - 1, hopIndex].map(
-      (i) => i >= start && tunneledCables.includes(i),
-    )
+    const isTunneled = (i: number) => i >= start && tunneledCables.includes(i)
+    const isFromTunnel = isTunneled(hopIndex - 1)
+    const isToTunnel = isTunneled(hopIndex)
     // The first hop has received the frame only if it comes from a sender without an agent.
     const isReceived =
       hopIndex > start || (hop.outRouterIf === null && (hop.outTunnel === null || isToTunnel))

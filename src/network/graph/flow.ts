@@ -188,13 +188,15 @@ export class Flow {
     if (!leg?.tunnel) return undefined
     const { hostname } = at
     const packet = { ...leg.tunnel, udpPort: VXLAN_UDP_PORT }
-    const [plain, marked] = [packet, { ...packet, nodeMark }].map((one) => {
+    const findAction = (one: typeof packet & { nodeMark?: NodeMark }) => {
       const route = this.context.nodes.network
         .getRouter(hostname)
         .selectRoute({ hostname, vrf: 'default' }, one)
       return 'action' in route ? route.action : route
-    })
-    if ('verdict' in marked!) return marked
+    }
+    const plain = findAction(packet)
+    const marked = findAction({ ...packet, nodeMark })
+    if ('verdict' in marked) return marked
     if (plain === marked) return undefined
     return toUnknown(
       untraceableReasons.create('not-followed', { hostname, way: 'VXLAN with a firewall mark' }),

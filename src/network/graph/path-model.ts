@@ -199,7 +199,8 @@ class PathModel {
     if (isReset) return
     node.rows.markChanged()
     for (const [table, fields] of this.searched) {
-      const [old = [], current = []] = [before, seen].map(({ pages }) => pages[HOST_TABLES.indexOf(table)])
+      const old = before.pages[HOST_TABLES.indexOf(table)] ?? []
+      const current = seen.pages[HOST_TABLES.indexOf(table)] ?? []
       for (const { row } of old === current ? [] : toStoredRows([...old, ...current]))
         for (const field of fields) this.searches.markChanged(String(row[field]))
     }

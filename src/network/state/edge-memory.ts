@@ -102,7 +102,8 @@ export class EdgeMemory {
           [one.ip, one.mac ?? '', 'ports' in one ? '' : ANY_GATEWAY],
         ]),
       )
-    const [own, theirs] = other === this ? [new Map(), new Map()] : [index(this), index(other)]
+    const own = other === this ? new Map() : index(this)
+    const theirs = other === this ? new Map() : index(other)
     return [...own, ...theirs].flatMap(([text, addresses]) =>
       own.has(text) && theirs.has(text) ? [] : addresses,
     )

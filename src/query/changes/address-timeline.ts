@@ -68,7 +68,8 @@ export function buildAddressTimeline(sightings: readonly AddressLocationChange[]
         sighting.time - time <= MOVE_WINDOW_MS && hostname !== sighting.hostname && vlan === sighting.vlan,
     )
     if (counterpart) {
-      const [gone, learned] = isDeparture ? [entry, counterpart] : [counterpart, entry]
+      const gone = isDeparture ? entry : counterpart
+      const learned = isDeparture ? counterpart : entry
       const index = timeline.indexOf(counterpart)
       timeline[index] = { ...learned, time: counterpart.time, what: 'moved', from: gone.from }
       departures.delete(counterpart)
@@ -85,7 +86,8 @@ export function buildAddressTimeline(sightings: readonly AddressLocationChange[]
 /** Returns undefined if nothing relevant changed. Remote entries are ignored: every switch has one. */
 function toTimelineEntry(sighting: AddressLocationChange): AddressEvent | undefined {
   const { hostname, time, vlan, before, after, isInitial } = sighting
-  const [from, to] = [before, after].map((location) => (location?.kind === 'far' ? undefined : location))
+  const from = before?.kind === 'far' ? undefined : before
+  const to = after?.kind === 'far' ? undefined : after
   const action = isInitial && to ? 'was' : classifyTransition(from, to)
   const formatLocation = (location: AddressLocation | undefined) =>
     location

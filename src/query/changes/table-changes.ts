@@ -101,7 +101,8 @@ function buildChangesTable(
 
 /** For an updated row, a compound cell shows only the parts that differ. */
 function renderChangeCell(column: Column, { before, after }: ParsedChange, now: number): string {
-  const [oldText, newText] = [before, after].map((row) => row && renderCell(column, row, now))
+  const oldText = before && renderCell(column, before, now)
+  const newText = after && renderCell(column, after, now)
   if (oldText === undefined || newText === undefined) return oldText ?? newText ?? ''
   if (oldText !== newText) return formatValueChange(oldText, newText)
   return isCompoundValue(newText) ? '' : newText

@@ -35,9 +35,10 @@ const toNotFound = (reason: string, nodes: readonly string[] = []): ImpactFindin
 
 export function selectFailure(params: QueryParams, agents: readonly AgentRecord[]): FailureSelection {
   const { hostname, args } = params
-  const [ports, nodeList, linkList] = ['physical-port', 'hostnames', 'links'].map((name) =>
-    getStringArgument(args, name)?.split(','),
-  )
+  const getList = (name: string) => getStringArgument(args, name)?.split(',')
+  const ports = getList('physical-port')
+  const nodeList = getList('hostnames')
+  const linkList = getList('links')
   const misuse = explainMisuse(hostname, ports, nodeList ?? linkList)
   if (misuse) return { nodes: [], links: [], problems: [toNotFound(misuse)] }
   const problems: ImpactFinding[] = []

@@ -64,7 +64,8 @@ export function describeInterval(interval: IntervalRecord): string[] {
     reasons,
     unverified,
   } = interval
-  const [change, edit] = [interval.change, interval.edit].map((one) => one && formatChange(one))
+  const change = interval.change && formatChange(interval.change)
+  const edit = interval.edit && formatChange(interval.edit)
   return [
     reasons.length === 0 && `${pluralize(pathCount, 'path')}, ${replyPathCount} back`,
     state === 'partial' &&

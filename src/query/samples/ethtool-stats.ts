@@ -39,7 +39,8 @@ export const ethtoolStatsHandler = defineSampleQuery({
 
 /** A counter without a direction belongs to both. Virtual drivers count only by queue, so those stay. */
 function selectCounters(port: DriverSample, args: QueryArguments): Counter[] {
-  const [wanted, other] = args.rx ? ['rx', 'tx'] : ['tx', 'rx']
+  const wanted = args.rx ? 'rx' : 'tx'
+  const other = args.rx ? 'tx' : 'rx'
   const totals = withoutQueueCounters(port)
   const hasTotals = totals.names.some((name) => findDirection(name) === wanted)
   const { names, values } = args.extended || !hasTotals ? port : totals

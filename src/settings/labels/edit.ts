@@ -99,10 +99,11 @@ export function importLabels(
   const byKey = Map.groupBy(Object.values(hosts).flatMap(Object.keys), (key) => key)
   const stored = { ...state.stored, ansible: hosts }
   const overridden = [...assignLabels(stored, listHostnames(state))].filter(([, sources]) => {
-    const [typed, imported] = (['cli', 'ansible'] as const).map((name) =>
-      sources.filter(({ source }) => source === name).flatMap(({ labels }) => Object.entries(labels)),
-    )
-    return typed!.some(([key, value]) => imported!.some((other) => other[0] === key && other[1] !== value))
+    const listEntries = (name: 'cli' | 'ansible') =>
+      sources.filter(({ source }) => source === name).flatMap(({ labels }) => Object.entries(labels))
+    const typed = listEntries('cli')
+    const imported = listEntries('ansible')
+    return typed.some(([key, value]) => imported.some((other) => other[0] === key && other[1] !== value))
   })
   const resolve = createNameResolver(hosts, listHostnames(state))
   const imported = new Set(Object.keys(hosts).map(resolve))

@@ -119,7 +119,8 @@ function parseScope(scope: string, { object: kind, id }: ThresholdEvent, hasDevi
 }
 
 function rejectRegex(pattern: string): never {
-  const [written, glob] = [pattern, approximateRegex(pattern)].map((text) => truncatePrintable(text))
+  const written = truncatePrintable(pattern)
+  const glob = truncatePrintable(approximateRegex(pattern))
   return rejectRule(
     `${written} can never match: a scope takes a pattern such as '${glob}', not a regular expression`,
   )

@@ -79,9 +79,8 @@ function selectOwnLanes(
   if (indexes.length < 2) return all
   // The halves of a module may be named s0 and s2.
   const isSparse = indexes.length === 2 && indexes.includes(0) && Math.max(...indexes) % 2 === 0
-  const [parts, part] = isSparse
-    ? [2, Math.sign(index)]
-    : [roundUpToPowerOfTwo(Math.max(...indexes) + 1), index]
+  const parts = isSparse ? 2 : roundUpToPowerOfTwo(Math.max(...indexes) + 1)
+  const part = isSparse ? Math.sign(index) : index
   // The driver has split the lanes already.
   if (count < parts) return all
   // A module with four optical lanes in a cage for eight prints zeros for the rest.

@@ -303,7 +303,9 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
       ),
     }),
     disks: parseNamedItems(document.disks, (name, disk) => {
-      const [totalBytes, usedBytes, percent] = [disk.totalBytes, disk.usedBytes, disk.percent].map(toAmount)
+      const totalBytes = toAmount(disk.totalBytes)
+      const usedBytes = toAmount(disk.usedBytes)
+      const percent = toAmount(disk.percent)
       if (totalBytes === undefined || usedBytes === undefined || percent === undefined) return undefined
       return isName(disk.mountPoint)
         ? {

@@ -76,14 +76,16 @@ async function readDownsampled(
       `SELECT count(rx_bytes) ${where} ${BY_INTERFACE}`,
     ].join('; '),
   )
-  const [between, end, count] = [steps, lasts, counts].map(
-    (seriesList) => new Map(seriesList.map((series) => [seriesName(series), series])),
-  )
+  const indexByName = (seriesList: typeof steps) =>
+    new Map(seriesList.map((series) => [seriesName(series), series]))
+  const between = indexByName(steps)
+  const end = indexByName(lasts)
+  const count = indexByName(counts)
   return firsts.flatMap((first) => {
     const name = seriesName(first)
-    const inSteps = between!.get(name)
-    const last = end!.get(name)
-    const counted = count!.get(name)
+    const inSteps = between.get(name)
+    const last = end.get(name)
+    const counted = count.get(name)
     // Samples may have been added or expired between the statements.
     if (!inSteps || !last || !counted) return []
     const examined = [...toSamples(first), ...toSamples(inSteps), ...toSamples(last)]

@@ -11,8 +11,14 @@ local MIN_SILENCE_MS = 90000
 -- retry every 10 s; an entry is rewritten at most every 5 s, so that a flood of hellos is not a flood of
 -- writes. The list is swept at most every 10 s, which takes 1.2 ms for 1,000 entries (a hello takes 17 us,
 -- even a rejected one).
-local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
-local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
+local MAX_PENDING = 1000
+local EVICTABLE_MS = 60000
+local EXPIRY_MS = 600000
+local REFRESH_MS = 5000
+local SWEEP_INTERVAL_MS = 10000
+local PENDING = DATA .. 'asking'
+local PENDING_COUNT = DATA .. 'asking-n'
+local OWNERS = DATA .. 'owners'
 local UNACCEPTED = DATA .. 'unaccepted'
 -- The owner of a polled device's hostname (poller/definitions/poll-status.ts). No digest starts with it.
 local POLLED_OWNER = 'polled'
@@ -55,7 +61,8 @@ end
 local function count_pending(now)
   local fields = call('HMGET', PENDING_COUNT, 'n', 'swept')
   if fields[2] and abs(now - fields[2]) < SWEEP_INTERVAL_MS then return tonumber(fields[1]) end
-  local hosts, expired = call('HKEYS', PENDING), {}
+  local hosts = call('HKEYS', PENDING)
+  local expired = {}
   local max_age = #hosts >= MAX_PENDING and EVICTABLE_MS or EXPIRY_MS
   if #hosts > 0 then
     for i, text in ipairs(call('HMGET', PENDING, unpack(hosts))) do
@@ -70,7 +77,8 @@ end
 -- Records that an agent is requesting a hostname. The first requester keeps the entry for as long as it
 -- retries, so that the entry an operator has reviewed cannot be swapped for another.
 local function record_pending(host, identity, now)
-  local entry, since = read_pending(host), now
+  local entry = read_pending(host)
+  local since = now
   if entry and entry.id == identity.id and entry.digest == identity.digest then
     if abs(now - entry.last_attempt) < REFRESH_MS then return end
     since = entry.since
@@ -203,8 +211,10 @@ local function accept_secret(digest)
   end
 end
 
+local RENAMES = DATA .. 'renames'
 -- An agent whose rename is not granted within this time is a clone, and continues as a new host.
-local RENAMES, RENAME_WAIT_MS, MAX_FORMER_NAMES_BYTES = DATA .. 'renames', 20000, 1024
+local RENAME_WAIT_MS = 20000
+local MAX_FORMER_NAMES_BYTES = 1024
 
 -- Asks cts-auth to rename the first of `former_names` that this agent holds (rename.lua). Returns true while
 -- the agent should wait for that. There is one request per host, so they need no limit.

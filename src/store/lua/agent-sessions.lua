@@ -2,9 +2,12 @@
 -- reply is much larger than its request: bulk reads from the network go through netqd (port 9002).
 
 -- Bounds on an agent's heartbeat interval.
-local MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS = 1000, 300000
+local MIN_HEARTBEAT_MS = 1000
+local MAX_HEARTBEAT_MS = 300000
 -- Limits on the heartbeat payload: its size, the number of unreadable tables, and the size of each reason.
-local MAX_INFO_BYTES, MAX_UNREADABLE_TABLES, MAX_REASON_BYTES = 4096, 40, 500
+local MAX_INFO_BYTES = 4096
+local MAX_UNREADABLE_TABLES = 40
+local MAX_REASON_BYTES = 500
 -- Clock skew up to this limit is not corrected. Readers that display agent times use the same limit.
 local SKEW_LIMIT_MS = 5000
 local SKEW_JITTER_MS = 1000
@@ -98,7 +101,10 @@ end
 
 -- Runs a hello. `wants_login`: cts-auth calls it for the agent (login-requests.lua).
 local function greet(args, wants_login)
-  local host, id, session, agent_time = canonical_host(args[1]), args[2], args[3], parse_uint(args[4])
+  local host = canonical_host(args[1])
+  local id = args[2]
+  local session = args[3]
+  local agent_time = parse_uint(args[4])
   if not host then return refused_error('invalid hostname') end
   if not is_id(id) then return refused_error('invalid agent ID') end
   if not is_id(session) then return refused_error('invalid session ID') end
@@ -107,7 +113,8 @@ local function greet(args, wants_login)
   local identity, problem = parse_identity(id, args[5], args[6], args[7], args[9], args[10])
   if not identity then return refused_error(problem) end
   identity.wants_login = wants_login
-  local key, former_names = agent_key(host), args[8] ~= '' and args[8]
+  local key = agent_key(host)
+  local former_names = args[8] ~= '' and args[8]
   if not redis.acl_check_cmd('HSET', key, '', '') then return no_login_error() end
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
@@ -194,14 +201,17 @@ end
 -- A hello has no protocol version, so it is compared here: every agent sends a heartbeat before any batch.
 -- Errors: FOREIGN if another session writes for the host, or the agent is too old.
 local function agent_heartbeat(_, args)
-  local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
-    parse_agent_info(args[4])
+  local host = canonical_host(args[1])
+  local session = args[2]
+  local agent_time = parse_uint(args[3])
+  local info = parse_agent_info(args[4])
   if not host then return refused_error('invalid hostname') end
   if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
   local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected', 'outdated')
   if fields[1] ~= session then return foreign_error(host) end
-  local now, cluster = now_ms(), read_cluster()
+  local now = now_ms()
+  local cluster = read_cluster()
   local protocol = type(info.protocol) == 'number' and info.protocol or 0
   if protocol < MIN_PROTOCOL then return refuse_outdated_agent(key, args[4], now) end
   if fields[7] then call('HDEL', key, 'outdated') end

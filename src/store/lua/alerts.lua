@@ -5,7 +5,8 @@
 -- alert rows, as in netq_observe. Fails with STALE unless `revision` is the stored one. Called by the
 -- notifier that evaluates alerts.
 local function save_alerts(_, args)
-  local state, conditions = CONTROL .. 'alerting', CONTROL .. 'alert-conditions'
+  local state = CONTROL .. 'alerting'
+  local conditions = CONTROL .. 'alert-conditions'
   if (call('HGET', state, 'revision') or '') ~= args[1] then
     return redis.error_reply('STALE the alerts were changed by another server')
   end

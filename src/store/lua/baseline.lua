@@ -4,7 +4,9 @@
 local MAX_ENTRY_BYTES = 1048576
 
 local function log_lines(lines)
-  local now, first, bytes = int(now_ms()), 1, 0
+  local now = int(now_ms())
+  local first = 1
+  local bytes = 0
   for i = 1, #lines do
     bytes = bytes + #lines[i] + 1
     if i == #lines or bytes + #lines[i + 1] > MAX_ENTRY_BYTES then
@@ -19,10 +21,12 @@ end
 -- change unless `based-on` is the text of the revision row. Called by the master's notifier and cts-auth.
 -- It works in a full store, because netqd bounds the baseline.
 local function edit_baseline(_, args)
-  local baseline, revision = CONTROL .. 'baseline', ''
+  local baseline = CONTROL .. 'baseline'
+  local revision = ''
   -- Redis does not roll a function back, so everything is validated before the first write.
   for i = 2, #args, 2 do
-    local key, row = args[i], args[i + 1]
+    local key = args[i]
+    local row = args[i + 1]
     if not row or not find(key, '^[^\t\n]+$') or find(row, '\t', 1, true) or find(row, '\n', 1, true) then
       return refused_error('the edit of the baseline has an invalid key or row')
     end
@@ -32,7 +36,8 @@ local function edit_baseline(_, args)
   if (call('HGET', baseline, 'revision') or '') ~= args[1] then return 'STALE' end
   local lines = {}
   for i = 2, #args, 2 do
-    local key, row = args[i], args[i + 1]
+    local key = args[i]
+    local row = args[i + 1]
     if row == '' then
       if call('HDEL', baseline, key) == 1 then lines[#lines + 1] = 'D\tbaseline\t' .. key end
     elseif call('HGET', baseline, key) ~= row then

@@ -42,11 +42,19 @@ end
 -- strings as possible, because Redis' Lua hashes every byte of each string.
 local function parse_batch(payload)
   -- The initial sizes spare a batch of one line any resizing.
-  local changes, tables = { false, false, false, false }, {}
+  local changes = { false, false, false, false }
+  local tables = {}
   local batch = { changes = changes, tables = tables, lines = 0, puts = 0, verbatim = byte(payload, -1) ~= 10 }
-  local n, puts, sync_ends, at, length = 0, 0, 0, 1, #payload
+  local n = 0
+  local puts = 0
+  local sync_ends = 0
+  local at = 1
+  local length = #payload
   -- The start of the last row line, such as "P\troute\t". Most lines repeat it.
-  local row_prefix, prefix_length, row_op, row_table
+  local row_prefix
+  local prefix_length
+  local row_op
+  local row_table
   -- Empty lines count too, because a million of them fit in a batch.
   local lines = 0
   while at <= length do
@@ -56,7 +64,10 @@ local function parse_batch(payload)
     if stop < at then
       batch.verbatim = false
     else
-      local op, name, key, row
+      local op
+      local name
+      local key
+      local row
       local is_row = row_prefix and sub(payload, at, at + prefix_length - 1) == row_prefix
       if not is_row then
         local _, prefix_end, letter, tbl = find(payload, '^([PS])\t([^\t\n]*)\t?', at)

@@ -19,7 +19,8 @@ local function log_line(entry, prefix, key, row, old)
       entry.previous[entry.lines] = previous_row
     end
   end
-  local parts, n = entry.parts, entry.part_count
+  local parts = entry.parts
+  local n = entry.part_count
   if not parts then return end
   -- A prefix starts with the newline that ends the line before.
   parts[n + 1], parts[n + 2] = n == 0 and sub(prefix, 2) or prefix, key
@@ -94,11 +95,21 @@ end
 -- added.
 local function apply_changes(writer, payload, batch, changed)
   local stamp = writer.now_text .. ' ' .. changed .. ' '
-  local changes, tables, scanned = batch.changes, {}, 0
+  local changes = batch.changes
+  local tables = {}
+  local scanned = 0
   local entry = { lines = 0, previous_bytes = 0, part_count = 0, parts = not batch.verbatim and {} }
-  local t, name, rows, has_events, put_prefix, samples
+  local t
+  local name
+  local rows
+  local has_events
+  local put_prefix
+  local samples
   for i = 1, 4 * batch.lines, 4 do
-    local op, tbl, key, row = changes[i], changes[i + 1], changes[i + 2], changes[i + 3]
+    local op = changes[i]
+    local tbl = changes[i + 1]
+    local key = changes[i + 2]
+    local row = changes[i + 3]
     if op == 'A' then
       samples = samples or {}
       samples[#samples + 1] = key .. '\t' .. row
@@ -118,7 +129,9 @@ local function apply_changes(writer, payload, batch, changed)
           if put_prefix or has_events then log_line(entry, put_prefix, key, row, has_events and old)
           else entry.lines = entry.lines + 1 end
           if t.deletes[1] then flush_table(t) end
-          local stored, puts, n = stamp .. row, t.puts, t.put_count
+          local stored = stamp .. row
+          local puts = t.puts
+          local n = t.put_count
           puts[n + 1], puts[n + 2], t.put_count = key, stored, n + 2
           if rows then rows[key] = stored end
         end
@@ -164,7 +177,8 @@ local function open_writer(name, session)
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
   if fence_error then return nil, fence_error end
-  local last_seq, shift = tonumber(fields[2] or 0), tonumber(fields[3] or 0)
+  local last_seq = tonumber(fields[2] or 0)
+  local shift = tonumber(fields[3] or 0)
   -- The tables with a full sync in progress.
   local active_syncs = {}
   for _, tbl in ipairs(call('SMEMBERS', DATA .. 'reading:' .. host)) do active_syncs[tbl] = true end
@@ -177,7 +191,9 @@ end
 -- Applies a batch atomically if it follows the last applied one. Returns OK; KNOWN (already applied); GAP
 -- (does not follow); LIMITED with the limit's code, its value and the retry delay; or nil and the problem.
 local function apply_batch(writer, prev_text, seq_text, time_text, payload, resent)
-  local prev, seq, agent_time = parse_uint(prev_text), parse_uint(seq_text), parse_uint(time_text)
+  local prev = parse_uint(prev_text)
+  local seq = parse_uint(seq_text)
+  local agent_time = parse_uint(time_text)
   if not prev or not seq or prev >= seq or not agent_time then
     return nil, 'invalid sequence numbers or timestamp'
   end
@@ -192,7 +208,8 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   end
   local code, limit, wait = find_exceeded_limit(writer, batch, #payload)
   if code then return 'LIMITED', code, limit, wait end
-  local now, time = writer.now, to_master_time(agent_time, writer.shift, writer.now)
+  local now = writer.now
+  local time = to_master_time(agent_time, writer.shift, writer.now)
   -- Clamp the change time: it cannot precede the epoch or follow the time of receipt.
   local changed = time >= now and writer.now_text or int(max(0, time))
   local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, changed)

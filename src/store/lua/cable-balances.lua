@@ -11,7 +11,9 @@ local function put_cable_balances(_, args)
     end
   end
   for i = 1, #args, 3 do
-    local host, key, row = args[i], args[i + 1], args[i + 2]
+    local host = args[i]
+    local key = args[i + 1]
+    local row = args[i + 2]
     local state = DATA .. 's:cable-balance:' .. host
     if call('SISMEMBER', DATA .. 'hosts', host) == 1 and strip_timestamps(call('HGET', state, key)) ~= row then
       if row == '' then

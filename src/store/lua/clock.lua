@@ -43,7 +43,8 @@ end
 -- Stream IDs never decrease, so they lead a clock that was set back. This keeps them moving at its pace, so
 -- that the difference of two IDs is an age again, without the jumps between them. Returns their lead.
 local function advance_stream(name, now, elapsed)
-  local cluster, stream = CONTROL .. 'cluster', DATA .. name
+  local cluster = CONTROL .. 'cluster'
+  local stream = DATA .. name
   local newest = tonumber(match(last_id(stream), '^%d+'))
   local previous = read_pair(name .. '-position')
   local position = max(now, newest)
@@ -61,7 +62,9 @@ end
 
 -- Trims the entries of the log or the statistics that were written before `keep_from`, by the master's clock.
 local function trim_stream(name, keep_from, lead)
-  local cluster, stream, cutoff = CONTROL .. 'cluster', DATA .. name, keep_from + lead
+  local cluster = CONTROL .. 'cluster'
+  local stream = DATA .. name
+  local cutoff = keep_from + lead
   local jump_end, skipped = read_pair(name .. '-jump')
   if cutoff < jump_end then
     cutoff = cutoff - skipped

@@ -5,8 +5,11 @@
 -- reports under that name, is pending or connects later. Another writer loses its session, and batch
 -- numbering continues. Returns OK, or CHANGED if the host is a polled device.
 local function accept(_, args)
-  local host, digest = args[1], args[2]
-  local key, owner, entry = agent_key(host), call('HGET', OWNERS, host), read_pending(host)
+  local host = args[1]
+  local digest = args[2]
+  local key = agent_key(host)
+  local owner = call('HGET', OWNERS, host)
+  local entry = read_pending(host)
   if owner == POLLED_OWNER then return 'CHANGED' end
   if entry and is_owner(digest, entry.digest) then
     local seen = tonumber(call('HGET', key, 'seen') or 0)

@@ -5,14 +5,20 @@
 -- reaches neither a disk nor a replica. A restart or a failover only makes it ask again.
 
 -- Requests beyond the limit are dropped, and repeated by their agents.
-local MAX_REQUESTS, MAX_REQUEST_BYTES = 500, 4096
+local MAX_REQUESTS = 500
+local MAX_REQUEST_BYTES = 4096
 -- An older request is from before a failover. Its agent may have a newer session.
 local REQUEST_TTL_MS = 2000
 -- Results are kept in two generations, each up to this size and age.
-local MAX_RESULTS, RESULT_TTL_MS = 2000, 15000
+local MAX_RESULTS = 2000
+local RESULT_TTL_MS = 15000
 
-local requests, request_count = {}, 0
-local results, result_count, results_since, older_results = {}, 0, 0, {}
+local requests = {}
+local request_count = 0
+local results = {}
+local result_count = 0
+local results_since = 0
+local older_results = {}
 
 -- Identifies what a hello asks for, without its session, time and address. Returns nil if it is too large.
 local function identify_request(args)
@@ -65,7 +71,9 @@ end
 -- netq_grant_logins
 -- Runs the waiting hellos, which stores the logins of the agents that are admitted. Returns their number.
 local function grant_logins()
-  local waiting, count, now = requests, request_count, now_ms()
+  local waiting = requests
+  local count = request_count
+  local now = now_ms()
   requests, request_count = {}, 0
   if result_count >= MAX_RESULTS or abs(now - results_since) >= RESULT_TTL_MS then
     results, result_count, results_since, older_results = {}, 0, now, results

@@ -1,6 +1,8 @@
 -- The agents' logins, from which each server's cts-auth creates Redis users (access/logins/README.md).
 
-local LOGINS, REVOKED, DEPARTED = DATA .. 'logins', CONTROL .. 'revoked', CONTROL .. 'departed'
+local LOGINS = DATA .. 'logins'
+local REVOKED = CONTROL .. 'revoked'
+local DEPARTED = CONTROL .. 'departed'
 -- The owner of a hostname whose agent was revoked (access/definitions/agent-login.ts). No digest starts with
 -- it.
 local REVOKED_OWNER = 'revoked'

@@ -2,7 +2,8 @@
 -- when the store last had all of the host's changes, and ends with the full sync that restores its state.
 
 -- The histories copy each loss within seconds, so a host needs only its latest ones.
-local MAX_LOSSES, MAX_LOSS_REASON_BYTES = 4, 200
+local MAX_LOSSES = 4
+local MAX_LOSS_REASON_BYTES = 200
 -- An agent syncs table by table. Syncs that end within this time of each other are one repair.
 local SYNC_PAUSE_MS = 10000
 

@@ -1,7 +1,9 @@
 -- The assignment of polled devices to pollers, and the pollers' sessions. A poller connects like an agent,
 -- and proves with the poller key that it runs on a server.
 
-local ASSIGNMENTS, POLLERS, TRIGGERS = DATA .. 'assignments', DATA .. 'pollers', DATA .. 'triggers'
+local ASSIGNMENTS = DATA .. 'assignments'
+local POLLERS = DATA .. 'pollers'
+local TRIGGERS = DATA .. 'triggers'
 local REACH = DATA .. 'reach'
 
 -- netq_poller_key key servers
@@ -20,7 +22,8 @@ end
 local function assign_devices(_, args)
   if call('HEXISTS', CONTROL .. 'cluster', 'drill') == 1 then return 'OK' end
   for i = 1, #args, 2 do
-    local host, server = args[i], args[i + 1]
+    local host = args[i]
+    local server = args[i + 1]
     local owner = call('HGET', OWNERS, host)
     local is_free = owner == POLLED_OWNER or not owner and call('SISMEMBER', DATA .. 'hosts', host) == 0
     if is_free then call('HDEL', agent_key(host), 'session') end
@@ -52,7 +55,8 @@ end
 -- Records that a poller is alive, and that these devices have sent it a trap. Returns the poller's own
 -- devices for which any poller has received one.
 local function poller_heartbeat(_, args)
-  local problem, server = check_poller(args[1], args[2]), args[2]
+  local problem = check_poller(args[1], args[2])
+  local server = args[2]
   if problem then return problem end
   call('HSET', POLLERS, server, int(now_ms()))
   for i = 3, #args do
@@ -73,7 +77,10 @@ end
 -- Records whether a device has answered a server. Silence at its own poller starts a round in which the
 -- others try it, and an answer there ends the round.
 local function poller_reach(_, args)
-  local problem, server, host, outcome = check_poller(args[1], args[2]), args[2], args[3], args[4]
+  local problem = check_poller(args[1], args[2])
+  local server = args[2]
+  local host = args[3]
+  local outcome = args[4]
   if problem then return problem end
   if outcome ~= 'silent' and outcome ~= 'answered' then return refused_error('invalid outcome') end
   local is_owner = match(call('HGET', ASSIGNMENTS, host) or '', '%S+$') == server
@@ -94,14 +101,17 @@ end
 local function poller_hello(_, args)
   local problem = check_poller(args[1], args[2])
   if problem then return problem end
-  local host, epoch, time = canonical_host(args[3]), parse_uint(args[4]), parse_uint(args[7])
+  local host = canonical_host(args[3])
+  local epoch = parse_uint(args[4])
+  local time = parse_uint(args[7])
   if not host or not epoch or not time or not is_id(args[5]) or not is_id(args[6]) then
     return refused_error('malformed hello')
   end
   if call('HGET', ASSIGNMENTS, host) ~= int(epoch) .. ' ' .. args[2] or call('HGET', OWNERS, host) ~= POLLED_OWNER then
     return redis.error_reply('FOREIGN ' .. host .. ' is not assigned to this poller in epoch ' .. int(epoch))
   end
-  local cluster, now = read_cluster(), now_ms()
+  local cluster = read_cluster()
+  local now = now_ms()
   local fields = call('HMGET', agent_key(host), 'id', 'mark', 'shift')
   -- An operator has added the device, so the rate of new hosts is not limited.
   local error_reply = check_fence(cluster) or not fields[1] and check_new_host_limits(cluster, now, 'device')
@@ -116,12 +126,15 @@ end
 -- Reads the login attempts of a credential or, if they are still `expected`, replaces them. Returns OK or
 -- STALE, the attempts, the time, and the number of servers.
 local function poller_logins(_, args)
-  local problem, credential, attempts = check_poller_key(args[1]), args[2], args[4]
+  local problem = check_poller_key(args[1])
+  local credential = args[2]
+  local attempts = args[4]
   if problem then return problem end
   if not credential or #credential > 200 or attempts and (#attempts > 4096 or not is_json(attempts)) then
     return refused_error('malformed login attempts')
   end
-  local key, outcome = DATA .. 'login-attempts', 'OK'
+  local key = DATA .. 'login-attempts'
+  local outcome = 'OK'
   local stored = call('HGET', key, credential) or '[]'
   if attempts and stored ~= args[3] then
     outcome = 'STALE'

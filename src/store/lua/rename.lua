@@ -1,11 +1,13 @@
 -- Renames a host at its agent's request (admission.lua). Called by cts-auth on the master. It shares a block
 -- with baseline.lua, labels.lua and decommission.lua.
 
-local MAX_ENTRY_LINES, MAX_ROW_ENTRY_BYTES = 500, 262144
+local MAX_ENTRY_LINES = 500
+local MAX_ROW_ENTRY_BYTES = 262144
 
 -- Returns a host followed by its tables, as remove_host takes them.
 local function list_host_tables(host)
-  local list, names = { host }, {}
+  local list = { host }
+  local names = {}
   for _, name in ipairs(TABLES) do names[name] = true end
   for name in string.gmatch(call('HGET', agent_key(host), 'tables') or '', '%S+') do names[name] = true end
   for name in pairs(names) do list[#list + 1] = name end
@@ -18,7 +20,9 @@ end
 
 -- Logs a table under the host's last sequence number, for the history and the other readers of the log.
 local function log_table(host, tbl, seq, now)
-  local stored, lines, bytes = call('HGETALL', DATA .. 's:' .. tbl .. ':' .. host), {}, 0
+  local stored = call('HGETALL', DATA .. 's:' .. tbl .. ':' .. host)
+  local lines = {}
+  local bytes = 0
   for i = 1, #stored, 2 do
     lines[#lines + 1] = 'P\t' .. tbl .. '\t' .. stored[i] .. '\t' .. strip_timestamps(stored[i + 1])
     bytes = bytes + #lines[#lines]
@@ -31,8 +35,10 @@ end
 
 -- The assigner gives the edited assignments a new version at its next run.
 local function move_probes(from, to)
-  local key, field = CONTROL .. 'probes', '"targetHostname":"'
-  local stored, pattern = call('HGETALL', key), field .. string.gsub(from, '%p', '%%%0') .. '"'
+  local key = CONTROL .. 'probes'
+  local field = '"targetHostname":"'
+  local stored = call('HGETALL', key)
+  local pattern = field .. string.gsub(from, '%p', '%%%0') .. '"'
   for i = 1, #stored, 2 do
     local text, count = string.gsub(stored[i + 1], pattern, field .. to .. '"')
     if count > 0 or stored[i] == from then call('HSET', key, stored[i] == from and to or stored[i], text) end
@@ -45,10 +51,13 @@ end
 -- that, all at once. An empty labels-text, or no rows, changes nothing there. Returns OK, or STALE without a
 -- change if the request, either host, the labels or the baseline changed since the caller read them.
 local function move_host(keys, args)
-  local from, to, now = args[1], args[2], int(now_ms())
+  local from = args[1]
+  local to = args[2]
+  local now = int(now_ms())
   local wanted, since, digest = match(call('HGET', RENAMES, from) or '', '^(%S+) (%d+) %d+ (%x+)$')
   local id, seen, seq = unpack(call('HMGET', agent_key(from), 'id', 'seen', 'mark'))
-  local owner, fields = call('HGET', OWNERS, to), call('HMGET', agent_key(to), 'id', 'seen', 'heartbeat')
+  local owner = call('HGET', OWNERS, to)
+  local fields = call('HMGET', agent_key(to), 'id', 'seen', 'heartbeat')
   local holder = { id = fields[1], seen = fields[2], heartbeat = fields[3] }
   -- After the wait, the agent reports as a new host, whose acknowledged rows the old ones must not replace.
   if wanted ~= to or abs(now - since) >= RENAME_WAIT_MS
@@ -80,7 +89,8 @@ local function move_host(keys, args)
   call('HDEL', RENAMES, from)
   move_probes(from, to)
   -- The notifier reports the removal of any other status, which ends that incident.
-  local observed, status = CONTROL .. 'observed', 'agent\t' .. from .. '\t' .. from
+  local observed = CONTROL .. 'observed'
+  local status = 'agent\t' .. from .. '\t' .. from
   if call('HGET', observed, status) == '{"status":"Fresh"}' then call('HDEL', observed, status) end
   observe(keys, { 'agent', to, 'former name', '{"name":"' .. from .. '","at":' .. now .. '}' })
   return 'OK'

@@ -14,8 +14,10 @@ local function index_rules()
 end
 
 local function restore_scalar(item, replaces)
-  local key, mark = '@PREFIX@' .. item.key, item.field .. '-chosen'
-  local saved, current = call('HGET', STAGED .. item.key, item.field), call('HGET', key, item.field)
+  local key = '@PREFIX@' .. item.key
+  local mark = item.field .. '-chosen'
+  local saved = call('HGET', STAGED .. item.key, item.field)
+  local current = call('HGET', key, item.field)
   if not saved or saved == (current or item.default) then return end
   if not replaces and call('HEXISTS', key, mark) == 1 then return end
   call('HSET', key, item.field, saved)
@@ -25,7 +27,8 @@ end
 -- The replacement is a new version, even if it is empty: otherwise each server would publish its netq.yml
 -- again. A receiver that is gone loses its cursor, or it would get old events if it came back.
 local function replace_notifier_settings()
-  local staged, cursors = STAGED .. 'c:settings', CONTROL .. 'cursors'
+  local staged = STAGED .. 'c:settings'
+  local cursors = CONTROL .. 'cursors'
   local version = call('HGET', CONTROL .. 'settings', 'version')
   if not version then return end
   call('HSET', staged, 'version', int(version + 1))

@@ -72,7 +72,8 @@ end
 
 -- Frees the names of the devices that the restore has removed, and keeps new epochs above the restored ones.
 local function reconcile_devices()
-  local owners, assignments = call('HGETALL', OWNERS), DATA .. 'assignments'
+  local owners = call('HGETALL', OWNERS)
+  local assignments = DATA .. 'assignments'
   for i = 1, #owners, 2 do
     local name = owners[i]
     if owners[i + 1] == POLLED_OWNER and call('HEXISTS', CONTROL .. 'devices', name) == 0
@@ -115,7 +116,8 @@ local function merge_claims(claims)
   local revoked = {}
   for _, digest in ipairs(call('HVALS', REVOKED)) do revoked[digest] = true end
   for host, claim in pairs(claims) do
-    local saved, owner = call('HGET', OWNERS, host), claim.owner
+    local saved = call('HGET', OWNERS, host)
+    local owner = claim.owner
     if claim.mark and owner and #owner == 40 and saved and #saved == 40 and not revoked[saved]
       and is_accepted(host, saved) then
       if saved ~= owner then set_login(host, nil) end
@@ -130,7 +132,9 @@ end
 -- Applies the revocations to the restored hosts. A revoked secret may own other names in the backup, and the
 -- backup's revocations may be of agents that have since been accepted again.
 local function reconcile_revocations()
-  local revoked, logins, owners = {}, call('HGETALL', LOGINS), call('HGETALL', OWNERS)
+  local revoked = {}
+  local logins = call('HGETALL', LOGINS)
+  local owners = call('HGETALL', OWNERS)
   for _, digest in ipairs(call('HVALS', REVOKED)) do revoked[digest] = true end
   for i = 1, #logins, 2 do
     local digest = sub(logins[i + 1], 1, 40)
@@ -230,7 +234,8 @@ end
 -- - drop: aborts, leaving the store unchanged
 -- - swap: atomically replaces the data with the staged keys
 local function restore(_, args)
-  local step, id = args[1], args[2]
+  local step = args[1]
+  local id = args[2]
   local cluster = CONTROL .. 'cluster'
   local staged = call('HGET', cluster, 'staged')
   if step ~= 'begin' and staged ~= id then

@@ -10,7 +10,8 @@ end
 
 -- Revokes every host that the secret with this digest owns, and returns their names.
 local function revoke_secret(digest)
-  local owners, hosts = call('HGETALL', OWNERS), {}
+  local owners = call('HGETALL', OWNERS)
+  local hosts = {}
   for i = 1, #owners, 2 do
     if owners[i + 1] == digest then hosts[#hosts + 1] = owners[i] end
   end
@@ -35,7 +36,9 @@ end
 -- the server has been a member before, as when HA was off, its hosts are admitted again, and returned.
 local function record_server_agent(_, args)
   call('HSET', SERVER_AGENTS, args[1], args[2])
-  local digest, departed, hosts = match(args[2], '^%S+ (%x+)'), call('HGETALL', DEPARTED), {}
+  local digest = match(args[2], '^%S+ (%x+)')
+  local departed = call('HGETALL', DEPARTED)
+  local hosts = {}
   accept_secret(digest)
   for i = 1, #departed, 2 do
     local host = departed[i]
@@ -53,7 +56,9 @@ end
 -- Gives a hostname to the agent of a member, if `owner` still has it ('' for nobody), and records that.
 -- Returns 1 if the owner has changed.
 local function enroll_server_agent(_, args)
-  local host, digest, owner = args[1], args[2], args[4]
+  local host = args[1]
+  local digest = args[2]
+  local owner = args[4]
   if (call('HGET', OWNERS, host) or '') ~= owner then return 0 end
   call('HSET', CONTROL .. 'server-hosts', host, args[3])
   call('HDEL', UNACCEPTED, host)

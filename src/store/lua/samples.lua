@@ -5,12 +5,16 @@
 --                            <kind>:previous  the sample before, for the kinds that are counters
 --                            interfaces:baseline, interfaces:checkpoint: older samples, see below
 
-local samples_key, clamp_sample_time, index_interface_sample
+local samples_key
+local clamp_sample_time
+local index_interface_sample
 -- The block keeps the other locals out of the library's chunk, for which Lua allows only 200.
 do
 local MAX_DOCUMENT_BYTES = { @DOCUMENT_BYTES@ }
 -- An agent splits a sample into batches of this many interfaces (base/protocol/batch.ts).
-local INTERFACES_PER_BATCH, MAX_SAMPLE_PARTS, MAX_PART_DELAY_MS = 500, 4, 1000
+local INTERFACES_PER_BATCH = 500
+local MAX_SAMPLE_PARTS = 4
+local MAX_PART_DELAY_MS = 1000
 -- The checkpoint replaces the baseline at this age, so the baseline is 2.5 to 5 minutes old.
 local CHECKPOINT_AGE_MS = 150000
 
@@ -32,7 +36,9 @@ end
 function index_interface_sample(host, id, time, count)
   local key = samples_key(host)
   local fields = call('HMGET', key, 'interfaces', 'interfaces:checkpoint', 'interfaces:parts')
-  local latest, checkpoint, parts = fields[1], fields[2], tonumber(fields[3] or 0)
+  local latest = fields[1]
+  local checkpoint = fields[2]
+  local parts = tonumber(fields[3] or 0)
   local is_continued = latest and parts > 0 and abs(time - parse_sample_time(latest)) < MAX_PART_DELAY_MS
   if is_continued and parts >= MAX_SAMPLE_PARTS then return end
   -- The number of full batches in the latest sample, if it may continue.
@@ -72,14 +78,19 @@ end
 -- sample is neither numbered nor logged. Readers validate the fields of the document.
 -- Errors, after which the sample was not stored: REFUSED reason; LIMITED code limit ms; FOREIGN.
 local function put_sample(_, args)
-  local host, kind, agent_time, document = canonical_host(args[1]), args[3], parse_uint(args[4]), args[5]
+  local host = canonical_host(args[1])
+  local kind = args[3]
+  local agent_time = parse_uint(args[4])
+  local document = args[5]
   if not host then return refused_error('invalid hostname') end
   local max_bytes = kind == 'interfaces' and 0 or MAX_DOCUMENT_BYTES[kind or '']
   if not max_bytes or not agent_time or not document then return refused_error('malformed sample') end
   if #document > max_bytes then return refused_error('the sample is larger than ' .. max_bytes .. ' bytes') end
   local fields = call('HMGET', agent_key(host), 'session', 'shift')
   if not fields[1] or fields[1] ~= args[2] then return foreign_error(host) end
-  local key, cluster, now = samples_key(host), read_cluster(), now_ms()
+  local key = samples_key(host)
+  local cluster = read_cluster()
+  local now = now_ms()
   local fence_error = check_fence(cluster)
   if fence_error then return fence_error end
   if document == '' then

@@ -21,7 +21,10 @@ end
 
 -- Returns the stored value of each key that the batch names in a table, or false if there is none.
 local function read_rows(state, tbl, batch)
-  local changes, rows, keys, n = batch.changes, {}, {}, 0
+  local changes = batch.changes
+  local rows = {}
+  local keys = {}
+  local n = 0
   for i = 1, 4 * batch.lines, 4 do
     if changes[i + 1] == tbl and changes[i + 2] then
       local key = changes[i + 2]
@@ -93,7 +96,8 @@ local function find_missing_keys(t)
   -- Every key in the set is stored, so equal sizes mean that none is missing.
   local count = call('HLEN', t.state)
   if count == call('SCARD', t.sync) then return {}, count end
-  local present, missing = {}, {}
+  local present = {}
+  local missing = {}
   for _, key in ipairs(call('SMEMBERS', t.sync)) do present[key] = true end
   local stored = call('HKEYS', t.state)
   for _, key in ipairs(stored) do

@@ -81,7 +81,8 @@ export const isSingleHostPeer = (row: Row): boolean =>
 
 function toEvent(change: TableChange): EventDraft | undefined {
   const { before, after } = change
-  const [name, peer] = ['interface', 'peer'].map((field) => formatFieldForEvent(before, field))
+  const name = formatFieldForEvent(before, 'interface')
+  const peer = formatFieldForEvent(before, 'peer')
   if (!before || name === undefined || peer === undefined) return undefined
   const prefix = `WIREGUARD: ${truncatePrintable(change.hostname)} ${name} peer ${peer}`
   const event = createEventBuilder('Tunnel', prefix, `${name} ${peer}`)
@@ -95,10 +96,11 @@ function toEvent(change: TableChange): EventDraft | undefined {
       state.to === 'up' ? 'answers again' : 'is idle: nothing is sent to it any more',
       true,
     )
-  const [from, to] = [before, after].map((row) => toListItems(row.allowedIps).join(', ') || 'none')
+  const from = toListItems(before.allowedIps).join(', ') || 'none'
+  const to = toListItems(after.allowedIps).join(', ') || 'none'
   if (from === to) return undefined
   return event(
     'INFO',
-    `allowed addresses changed from ${truncatePrintable(from!)} to ${truncatePrintable(to!)}`,
+    `allowed addresses changed from ${truncatePrintable(from)} to ${truncatePrintable(to)}`,
   )
 }

@@ -57,14 +57,14 @@ export interface IsisAdjacency {
 }
 
 export function listIsisAdjacencies(row: Row): IsisAdjacency[] {
-  const [states, levels, addresses] = [row.neighborStates, row.neighborLevels, row.neighborAddresses].map(
-    toListItems,
-  )
+  const states = toListItems(row.neighborStates)
+  const levels = toListItems(row.neighborLevels)
+  const addresses = toListItems(row.neighborAddresses)
   return toListItems(row.neighbors).map((name, i) => ({
     name,
-    id: addresses![i] || name,
-    level: levels![i] ?? '',
-    isUp: states![i] === 'Up',
+    id: addresses[i] || name,
+    level: levels[i] ?? '',
+    isUp: states[i] === 'Up',
   }))
 }
 

@@ -106,8 +106,9 @@ function toEvent(change: TableChange): EventDraft | undefined {
 
 /** Returns the neighbor states keyed by router ID. */
 function getAdjacencies(row: Row): Map<string, string> {
-  const [ids, states] = [row.neighbors, row.neighborStates].map((list) => (Array.isArray(list) ? list : []))
-  return new Map(ids!.map((id, i) => [String(id), String(states![i])]))
+  const ids = Array.isArray(row.neighbors) ? row.neighbors : []
+  const states = Array.isArray(row.neighborStates) ? row.neighborStates : []
+  return new Map(ids.map((id, i) => [String(id), String(states[i])]))
 }
 
 /**

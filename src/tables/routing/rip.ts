@@ -33,9 +33,8 @@ export const ripTable: Table = {
  * apart. So the events only inform, and `check rip` raises the alert.
  */
 function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
-  const [protocol, daemon] = ['protocol', 'daemon'].map((field) =>
-    formatFieldForEvent(after ?? before, field),
-  )
+  const protocol = formatFieldForEvent(after ?? before, 'protocol')
+  const daemon = formatFieldForEvent(after ?? before, 'daemon')
   if (protocol === undefined || daemon === undefined || !before) return undefined
   const event = createEventBuilder('RIP', `${protocol}: ${truncatePrintable(hostname)}`, daemon)
   if (!after) return event('INFO', `is gone: ${daemon} stopped, or was removed from the configuration`)

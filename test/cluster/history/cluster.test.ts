@@ -187,9 +187,10 @@ test('after repeated failovers, the history on all three servers matches the log
   for (let first = 0; first < states.length - 1; first += step) {
     const part = states.slice(first, first + step + 1)
     const changes = part.slice(1).reduce((sum, [, { changed }]) => sum + changed, 0)
-    const [from, to] = [part[0]![0], part.at(-1)![0]].map((at) => new Date(at).toISOString())
+    const from = new Date(part[0]![0]).toISOString()
+    const to = new Date(part.at(-1)![0]).toISOString()
     for (const name of NAMES) {
-      const between = ['changes', 'between', from!, 'and', to!, 'count']
+      const between = ['changes', 'between', from, 'and', to, 'count']
       // A count times out after 3 s, so retry. The range is final, so retrying cannot hide a wrong count.
       const counted = async () => (await cluster.netq(name, 'show', 'interfaces', ...between)).out
       await expect

@@ -46,12 +46,15 @@ test("a daemon's code cache collects the functions of its first runs, and then s
     const { run, saveCache } = compileBundle(source, options)
     run(process.argv[2])
     saveCache?.()`
-  const [first, second, third] = ['a', 'b', 'c'].map((name) => {
+  const runAndStat = (name) => {
     execFileSync(process.execPath, ['-e', script, directory, name])
     return statSync(globSync(join(directory, 'x-*'))[0]!)
-  })
-  expect(second!.size).toBeGreaterThan(first!.size)
-  expect(third!.ino).toBe(second!.ino)
+  }
+  const first = runAndStat('a')
+  const second = runAndStat('b')
+  const third = runAndStat('c')
+  expect(second.size).toBeGreaterThan(first.size)
+  expect(third.ino).toBe(second.ino)
 })
 
 test("a daemon's bundle ends with its digest", () => {

@@ -156,9 +156,9 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     expect(readJson(paths.clusterState)).toEqual({ ...before, vote: { epoch: 8, to: '192.0.2.3' } })
   },
   identity(paths) {
-    const [identityFingerprint, httpsFingerprint] = [paths.identityCertificate, paths.httpsCertificate].map(
-      (path) => new X509Certificate(readText(path)).fingerprint256,
-    )
+    const readFingerprint = (path) => new X509Certificate(readText(path)).fingerprint256
+    const identityFingerprint = readFingerprint(paths.identityCertificate)
+    const httpsFingerprint = readFingerprint(paths.httpsCertificate)
     const identity = loadOrCreateTlsIdentity(paths)
     expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: identityFingerprint })
     expect(ensureHttpsCertificate(paths, identity)).toBe(httpsFingerprint)

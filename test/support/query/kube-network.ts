@@ -116,12 +116,13 @@ function putServices(network: FakeNetwork, node: number, services: Required<Fake
     })
   put({ name: 'default/kubernetes:https', address: '10.96.0.1', port: 443, endpoints: ['10.9.0.1:6443'] })
   const rules = services.map(({ name, ip, pods, isLocal }) => {
-    const [endpoints, local] = [pods, pods.filter(isOn(node))].map((some) => some.map((pod) => `${pod}:8080`))
+    const endpoints = pods.map((pod) => `${pod}:8080`)
+    const local = pods.filter(isOn(node)).map((pod) => `${pod}:8080`)
     const common = { name, endpoints, ...(pods.length === 0 && { trafficPolicy: null }) }
     put({ ...common, address: ip.replace('192.0.2', '10.96.0') })
     const policy = isLocal && { trafficPolicy: 'local', localEndpoints: local }
     put({ type: 'load-balancer', address: ip, ...policy, ...common })
-    const [target] = isLocal ? local! : [...local!, ...endpoints!]
+    const [target] = isLocal ? local : [...local, ...endpoints]
     return `ip daddr ${ip} tcp dport 80 ${target ? `dnat ip to ${target}` : 'drop'}`
   })
   putChain(network, `node${node}`, 'prerouting', rules, 'nat')

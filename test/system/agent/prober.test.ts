@@ -19,7 +19,8 @@ const ip = (namespace: string, ...lines: string[]) =>
 /** Creates a node and, behind one cable, a peer that is also its gateway. Probes never leave the two. */
 function createNodes({ onTestFinished }: TestContext) {
   if (process.getuid?.() !== 0) skip('needs root, to make network namespaces')
-  const [node = '', peer = ''] = [0, 1].map(() => `nqt-${process.env.NETQ_TEST_RUN}-probe${++count}`)
+  const node = `nqt-${process.env.NETQ_TEST_RUN}-probe${++count}`
+  const peer = `nqt-${process.env.NETQ_TEST_RUN}-probe${++count}`
   const folder = mkdtempSync(join(tmpdir(), 'probe-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   for (const name of [node, peer]) {

@@ -47,7 +47,8 @@ it('reads the peers of wireguard-go without any key, from idle through up to dow
   const readSource = () => run(...(table.sources[0] as ExecSource).argv)
   let skippedMs = 0
   const poll = () => table.parse([readSource()], Date.now() + skippedMs)
-  const [keyId, peer] = ['a', 'b'].map((key) => sh(`sha256sum </run/${key}.pub | cut -c-12`))
+  const keyId = sh('sha256sum </run/a.pub | cut -c-12')
+  const peer = sh('sha256sum </run/b.pub | cut -c-12')
 
   expect(poll()).toEqual([
     {

@@ -76,7 +76,9 @@ beforeAll(async () => {
   chmodSync(tmpdir(), 0o711)
   directory = mkdtempSync(join(tmpdir(), 'i-'))
   chmodSync(directory, 0o755)
-  const [clone, prefix, project] = ['clone', 'prefix', 'my project'].map((name) => join(directory, name))
+  const clone = join(directory, 'clone')
+  const prefix = join(directory, 'prefix')
+  const project = join(directory, 'my project')
   await createRepository(clone)
   const installTarball = async () => {
     // The installation from git covers the slow steps: installing the dependencies and building the manual.

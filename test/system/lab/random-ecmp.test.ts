@@ -35,9 +35,9 @@ test('a drop on either ECMP path is an outage, although the usual probes take on
   })
   onTestFinished(() => network.remove())
   await network.start()
-  const [from, to] = ['r3', 'r4'].map(
-    (leaf) => network.facts.nodes.find(({ name }) => name === leaf).endpoints[0],
-  )
+  const getEndpoint = (leaf) => network.facts.nodes.find(({ name }) => name === leaf).endpoints[0]
+  const from = getEndpoint('r3')
+  const to = getEndpoint('r4')
   const ping = `ping ${from} ${to}`
   const usuallyLost = []
   let recorder: TrialRecorder | undefined

@@ -26,11 +26,9 @@ import { SshRunner } from '../../../src/poller/commands/ssh-runner.ts'
 import type { UserLogin } from '../../../src/settings/devices/credential.ts'
 import { installSystemCas } from '../../support/notifier/certificate.ts'
 
-const [A, B, C] = ['a', 'b', 'c'].map((name): ShowCommand => ({ text: `show ${name}`, format: 'text' })) as [
-  ShowCommand,
-  ShowCommand,
-  ShowCommand,
-]
+const A = { text: 'show a', format: 'text' }
+const B = { text: 'show b', format: 'text' }
+const C = { text: 'show c', format: 'text' }
 const DEVICE = { os: 'nxos', transport: 'ssh', commands: { 'show a': 'A', 'show b': 'B', 'show c': 'C' } }
 const answered = (output: unknown) => ({ state: 'answered', output })
 const failed = (reason: string) => ({ state: 'failed', reason: expect.stringContaining(reason) })
@@ -202,8 +200,10 @@ except pyeapi.eapilib.CommandError as error: print(json.dumps([results, error.er
     }
     const replay = await start(new EapiReplay({ ...DEVICE, commands }))
     const { run, runner } = open(replay)
-    const [a, b, c] = [A, B, C].map((command): ShowCommand => ({ ...command, format: 'json' }))
-    expect(await run(b!, B, c!, a!)).toEqual([
+    const a = { ...A, format: 'json' }
+    const b = { ...B, format: 'json' }
+    const c = { ...C, format: 'json' }
+    expect(await run(b, B, c, a)).toEqual([
       ...[{ state: 'unsupported' }, answered('B')],
       ...[{ state: 'failed', reason: 'show c: bad key <masked>' }, answered({ a: 1 })],
     ])

@@ -27,9 +27,8 @@ test('a trace runs from a live agent through three makes, two of them behind a j
   eos.privileged.add('show running-config')
   eos.enableSecret = 's3cond-secret'
   // These listen on the loopback address of the jump host, which the server cannot reach itself.
-  const [nxos, junos] = [buildNxosSwitch(), buildJunosSwitch()].map(
-    (device) => new SshReplay(device, { namespace }),
-  )
+  const nxos = new SshReplay(buildNxosSwitch(), { namespace })
+  const junos = new SshReplay(buildJunosSwitch(), { namespace })
   const jump = new SshReplay(
     { os: 'linux', transport: 'ssh', commands: {} },
     { namespace, address: remote.address, settings: ['DisableForwarding no', 'PasswordAuthentication no'] },

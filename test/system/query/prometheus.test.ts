@@ -33,12 +33,12 @@ function writeConfig(): string {
   const guide = readFileSync(join(docs, 'guides/prometheus.md'), 'utf8')
   const config = parse(/```yaml\n(rule_files.*?)```/s.exec(guide)![1]!)
   const [job] = config.scrape_configs
-  const [file, tokenFile, caFile] = ['prometheus.yml', 'token', 'ca.pem'].map((name) =>
-    join(cluster.folder, name),
-  )
-  writeFileSync(tokenFile!, `${token}\n`)
+  const file = join(cluster.folder, 'prometheus.yml')
+  const tokenFile = join(cluster.folder, 'token')
+  const caFile = join(cluster.folder, 'ca.pem')
+  writeFileSync(tokenFile, `${token}\n`)
   writeFileSync(
-    caFile!,
+    caFile,
     cluster.servers.map(({ paths }) => readFileSync(paths.identityCertificate)).join('\n'),
   )
   Object.assign(job, { scrape_interval: '1s', scrape_timeout: '1s' })
@@ -46,10 +46,10 @@ function writeConfig(): string {
   job.tls_config.ca_file = caFile
   job.static_configs[0].targets = cluster.servers.map(({ address }) => `${address}:9002`)
   writeFileSync(
-    file!,
+    file,
     stringify({ ...config, rule_files: [rulesFile], global: { evaluation_interval: '1s' } }),
   )
-  return file!
+  return file
 }
 
 async function callPrometheus<T>(path: string, parameters: Record<string, string> = {}): Promise<T> {
@@ -101,10 +101,10 @@ it('the rules pass their unit tests, and they and the dashboard use only metrics
     encoding: 'utf8',
   })
   expect(test.status, test.stdout + test.stderr).toBe(0)
-  const [rules, tests, dashboard] = [rulesFile, rulesFile.replace('.yml', '.test.yml'), dashboardFile].map(
-    (file) => readFileSync(file, 'utf8'),
-  )
-  for (const [, alert] of rules!.matchAll(/- alert: (\w+)/g)) expect(tests).toContain(`alertname: ${alert}\n`)
+  const rules = readFileSync(rulesFile, 'utf8')
+  const tests = readFileSync(rulesFile.replace('.yml', '.test.yml'), 'utf8')
+  const dashboard = readFileSync(dashboardFile, 'utf8')
+  for (const [, alert] of rules.matchAll(/- alert: (\w+)/g)) expect(tests).toContain(`alertname: ${alert}\n`)
   const names = listNetworkMetrics().map(({ name }) => name)
   expect(`${rules}${dashboard}`.match(/netq_\w+/g)!.filter((name) => !names.includes(name))).toEqual([])
 })

@@ -79,10 +79,8 @@ describe('configuration', () => {
   const bgp = (line: string): ConfigRow => ({ section: 'router bgp 1', line })
   const neighbors = [1, 2, 3, 4, 5].map((i) => bgp(`neighbor ${i}`))
   const head = [top('hostname a'), top('router bgp 1'), ...neighbors]
-  const [before, after] = ['old', 'new'].map((name) => [...head, bgp(name), top('end')]) as [
-    ConfigRow[],
-    ConfigRow[],
-  ]
+  const before = [...head, bgp('old'), top('end')]
+  const after = [...head, bgp('new'), top('end')]
   const changes = [differ('config', bgp('old'), null), differ('config', null, bgp('new'))]
   const SIGNS = { added: '+', removed: '-', changed: '~', context: ' ', gap: '...' }
   const print = (...args: Parameters<typeof buildConfigDiff>) =>

@@ -244,7 +244,8 @@ describe('cells', () => {
   })
 
   it('shows the fields of a changed row, and no status for a removed one', () => {
-    const [before, after] = ['up', 'down'].map((state) => ({ interface: 'swp1', state, mtu: 1500 }))
+    const before = { interface: 'swp1', state: 'up', mtu: 1500 }
+    const after = { interface: 'swp1', state: 'down', mtu: 1500 }
     const changes = [
       { hostname: 'a', interface: 'swp1', dbState: 'Update', before, after },
       { hostname: 'a', interface: 'swp1', dbState: 'Del', before, after: null },

@@ -49,8 +49,9 @@ describe('port labels', () => {
   })
 
   it('appear on zooming in, if there was no room', () => {
-    const [before, after] = [1, 4].map((scale) => annotate(CROWDED, 1232, scale).labels.length)
-    expect(after).toBeGreaterThan(1.5 * before!)
+    const before = annotate(CROWDED, 1232, 1).labels.length
+    const after = annotate(CROWDED, 1232, 4).labels.length
+    expect(after).toBeGreaterThan(1.5 * before)
   })
 
   it("name both ends of the selected node's links, even on a phone", () => {

@@ -49,7 +49,8 @@ function addSession(network, hostname, peerName, peerHostname, families, peerAsn
 /** server01 has a bond to leaf01 and leaf03, which share a VTEP address. */
 function createMlag({ active = ['eth1', 'eth2'], backup = 'up' } = {}): FakeNetwork {
   const network = overlay().node('leaf03', '10.0.0.11')
-  const [near, far] = ['server01', 'server02'].map((name) => getMac(network, name, 'eth1'))
+  const near = getMac(network, 'server01', 'eth1')
+  const far = getMac(network, 'server02', 'eth1')
   const access = { master: 'bridge', vlans: ['10'], pvid: 10 }
   for (const table of ['address', 'route', 'neighbor'])
     network.drop(table, ({ hostname }) => hostname === 'server01')

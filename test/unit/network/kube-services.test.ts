@@ -140,10 +140,9 @@ describe.each(KUBE_PROXY_MODES)('the services of kube-proxy in the mode %s', (mo
         if (!line.startsWith('\t\t')) chain = line
         if (!isRule(line) || !(chain + line).includes(name)) continue
         const damaged = lines.toSpliced(i, 1).join('\n')
-        const [folded, unfolded] = [
-          compileFolded(collectKubeProxy(mode, damaged)),
-          compileRuleset(collectUnfolded(mode, damaged)),
-        ].map((one) => JSON.stringify(sockets.map((socket) => follow(one, socket))))
+        const followAll = (one) => JSON.stringify(sockets.map((socket) => follow(one, socket)))
+        const folded = followAll(compileFolded(collectKubeProxy(mode, damaged)))
+        const unfolded = followAll(compileRuleset(collectUnfolded(mode, damaged)))
         expect(folded, line).toBe(unfolded)
       }
     }

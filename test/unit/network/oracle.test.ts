@@ -82,12 +82,10 @@ function compareEnds({ network, snapshot, oracle, verify }: Comparison): void {
           const mayDiffer =
             traced.some((path) => hasCode(path, 'routing-loop')) ||
             own.some(({ stop }) => stop?.reason.code === 'rp-filter')
-          const [found, expected] = [
-            own.map((end) => formatEnd(end.hostname, end.stop)),
-            traced.map(formatPath),
-          ].map((texts) =>
-            formatSet(texts.map((text) => (mayDiffer ? text.replace(/^dropped.*/, 'dropped') : text))),
-          )
+          const formatTexts = (texts) =>
+            formatSet(texts.map((text) => (mayDiffer ? text.replace(/^dropped.*/, 'dropped') : text)))
+          const found = formatTexts(own.map((end) => formatEnd(end.hostname, end.stop)))
+          const expected = formatTexts(traced.map(formatPath))
           for (const { stop, isTranslated } of own)
             covered.add(`end ${stop?.reason.code ?? (isTranslated ? 'translated' : 'delivered')}`)
           verify('ends', found === expected, () => `${formatPair(source, ip)}: ${found}, not ${expected}`)

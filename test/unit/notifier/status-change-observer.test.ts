@@ -263,7 +263,8 @@ describe('write outage alarm', () => {
   const full = view(server('10.0.0.5', 'master', 'no writes: memory full'))
   const unreachable = view(server('10.0.0.5', 'master', 'unreachable: no route'))
   const master = { isMaster: true, hasNewHeartbeat: false }
-  const [replica, cutOff] = [true, false].map((hasNewHeartbeat) => ({ isMaster: false, hasNewHeartbeat }))
+  const replica = { isMaster: false, hasNewHeartbeat: true }
+  const cutOff = { isMaster: false, hasNewHeartbeat: false }
   test.each([
     ['the master of a full store', full, master, true],
     ['its replica, in case the master has no notifier', full, replica, false],

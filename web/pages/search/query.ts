@@ -61,7 +61,8 @@ function parseSegment(text: string): ParsedSearch | undefined {
   const [, keyword, digits] = /^(?:(vni|vlan)\s+|(?=[1-9]))(\d+)$/i.exec(text) ?? []
   if (digits === undefined) return undefined
   const kind = (keyword?.toLowerCase() ?? 'number') as 'vni' | 'vlan' | 'number'
-  const [label, max] = kind === 'vlan' ? ['VLAN ID', MAX_VLAN_ID] : ['VNI', MAX_VNI]
+  const label = kind === 'vlan' ? 'VLAN ID' : 'VNI'
+  const max = kind === 'vlan' ? MAX_VLAN_ID : MAX_VNI
   const id = Number(digits)
   if (id < 1 || id > max) return refuse(`A ${label} is a number from 1 to ${max}.`)
   return { kind: kind === 'number' && id > MAX_VLAN_ID ? 'vni' : kind, value: String(id) }

@@ -60,7 +60,8 @@ export function routeLinks<Key, Bundle extends Connection<Key>>(
     rows.flatMap(({ areas }, row) => areas.map((box, column) => [box, { row, column }] as const)),
   )
   const measureSpace = (row: number, isBelow: boolean) => {
-    const [upper, lower] = isBelow ? [rows[row], rows[row + 1]] : [rows[row - 1], rows[row]]
+    const upper = isBelow ? rows[row] : rows[row - 1]
+    const lower = isBelow ? rows[row + 1] : rows[row]
     return upper && lower ? lower.top - upper.bottom : margin
   }
   const lines = bundles.map((bundle) => {

@@ -130,11 +130,12 @@ export function buildPathGraph(trace: OneWayTrace, maxPerStage: number): PathGra
   for (const [first] of walks)
     if (first!.inPort !== null)
       inEnds.push(toLinkEnd(first!, first!.inPort, 'in', places.get(first!)!, places.get(first!)!))
-  const [outByNode, inByNode] = [outEnds, inEnds].map((ends) => Map.groupBy(ends, ({ nodeId }) => nodeId))
+  const outByNode = Map.groupBy(outEnds, ({ nodeId }) => nodeId)
+  const inByNode = Map.groupBy(inEnds, ({ nodeId }) => nodeId)
   const stages = groups.map((inStage) =>
     inStage.map((visits) => {
       const { id } = places.get(visits[0]!)!
-      return toNode(id, visits, inByNode!.get(id) ?? [], outByNode!.get(id) ?? [])
+      return toNode(id, visits, inByNode.get(id) ?? [], outByNode.get(id) ?? [])
     }),
   )
   const links = [...Map.groupBy(crossings, ({ from, to }) => `${from.id}\t${to.id}`).values()].map(toLink)

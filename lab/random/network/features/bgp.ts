@@ -54,7 +54,8 @@ export const bgp: Feature = {
 }
 
 function formatRouteMap(version: IpVersion): string {
-  const [family, range] = version === 4 ? ['ip', '10.0.0.0/10 le 32'] : ['ipv6', 'fd00::/16 le 128']
+  const family = version === 4 ? 'ip' : 'ipv6'
+  const range = version === 4 ? '10.0.0.0/10 le 32' : 'fd00::/16 le 128'
   const map = formatSection(`route-map OWN${version} permit 10`, [`match ${family} address prefix-list OWN`])
   return `${family} prefix-list OWN seq 5 permit ${range}\n${map}`
 }

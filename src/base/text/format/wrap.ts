@@ -247,8 +247,8 @@ function wrapLine(line: string, width: number): string {
     lead.trim() === '' ? lead.length + (lead === '' && !/^netq /.test(text) ? 0 : 2) : lead.length
   if (indent > width / 2) return `${line}\n`
   const position = findCommandStart(text, width - indent)
-  const [prose, command] =
-    position < 0 ? [text, ''] : [text.slice(0, position).trimEnd(), text.slice(position)]
+  const prose = position < 0 ? text : text.slice(0, position).trimEnd()
+  const command = position < 0 ? '' : text.slice(position)
   const segments = wrapWords(prose, width - lead.length, width - indent)
   if (command !== '') {
     const last = segments.at(-1)!

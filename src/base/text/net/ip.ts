@@ -14,7 +14,8 @@ export interface IpPrefix {
  */
 export function parsePrefix(text: string): IpPrefix | undefined {
   const slash = text.indexOf('/')
-  const [address, length] = slash < 0 ? [text] : [text.slice(0, slash), text.slice(slash + 1)]
+  const address = slash < 0 ? text : text.slice(0, slash)
+  const length = slash < 0 ? undefined : text.slice(slash + 1)
   const version = isIPv4(address) ? 4 : isIPv6(address) && !address.includes('%') ? 6 : undefined
   if (!version || (length !== undefined && !/^\d{1,3}$/.test(length))) return undefined
   const maxLength = version === 4 ? 32 : 128

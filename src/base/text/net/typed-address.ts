@@ -87,7 +87,8 @@ export function clearHostBits(address: string, length: number): string {
   const isV6 = address.includes(':')
   const [head = [], tail = []] = address.split('::').map((side) => side.match(/\w+/g) ?? [])
   const groups = isV6 ? [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail] : head
-  const [radix, width] = isV6 ? [16, 16] : [10, 8]
+  const radix = isV6 ? 16 : 10
+  const width = isV6 ? 16 : 8
   const cleared = groups.map((group, i) => {
     const hostBits = Math.min(width, Math.max(0, (i + 1) * width - length))
     return ((Number.parseInt(group, radix) >> hostBits) << hostBits).toString(radix)

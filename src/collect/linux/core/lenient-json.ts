@@ -45,8 +45,9 @@ class LenientJsonReader {
     for (let token = this.take(); token !== '}'; token = this.take()) {
       if (token === ',') continue
       if (!token.startsWith('"')) throw new Error('expected an object key')
-      const [key, value] =
-        this.peek() === ':' ? [parseString(token), this.readMember(depth)] : ['', parseString(token)]
+      const hasKey = this.peek() === ':'
+      const key = hasKey ? parseString(token) : ''
+      const value = hasKey ? this.readMember(depth) : parseString(token)
       const uniqueKey = key in object ? `${key}#2` : key
       if (!(uniqueKey in object)) object[uniqueKey] = value
     }

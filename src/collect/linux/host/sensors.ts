@@ -197,7 +197,8 @@ function isOver(input: number, limit: number | undefined): boolean {
 }
 
 function evaluateFan(attribute: AttributeReader): SensorState {
-  const [input, limit] = ['input', 'min'].map(attribute)
+  const input = attribute('input')
+  const limit = attribute('min')
   const min = limit !== undefined && isRealFanLimit(limit) ? limit : undefined
   const message = min === undefined ? null : `min ${min} RPM`
   if (attribute('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }

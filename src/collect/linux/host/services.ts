@@ -106,7 +106,9 @@ function parseUserCommands(output: string): Row[] {
   if (output === '') return []
   const response = { file: parseJsonOutput(output, commandSource) }
   return getObjectList(getObject(response, 'file'), 'commands').flatMap((entry) => {
-    const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(entry, field))
+    const service = getString(entry, 'service')
+    const key = getString(entry, 'key')
+    const status = getString(entry, 'status')
     if (!service || !key || !status) return []
     const succeeds = status === 'ok'
     return {

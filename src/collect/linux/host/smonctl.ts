@@ -79,6 +79,7 @@ function formatLimits(type: string, sensor: JsonObject): string | null {
   const format = (limit: string, unit: string) =>
     isSet(Number(sensor[limit])) ? `${limit} ${Number(sensor[limit])} ${unit}` : []
   if (type === 'psu') return null
-  const [limits, unit] = type === 'fan' ? [['min', 'max'], 'RPM'] : [['max', 'crit'], 'C']
+  const limits = type === 'fan' ? ['min', 'max'] : ['max', 'crit']
+  const unit = type === 'fan' ? 'RPM' : 'C'
   return limits.flatMap((limit) => format(limit, unit)).join(', ') || null
 }

@@ -59,9 +59,10 @@ function listProtocols({ text: all }: BirdResponse, source: BirdSource) {
     const [, name, state] = /^(\S+) +BGP +(?:\S+ +(\S+))?/.exec(text) ?? []
     if (!name) return []
     // Options such as `onlink` may follow the neighbor.
-    const [address, range, peerAsn] = ['address', 'range', 'AS'].map(
-      (label) => findField(text, `Neighbor ${label}`)?.split(' ')[0],
-    )
+    const getNeighborField = (label: string) => findField(text, `Neighbor ${label}`)?.split(' ')[0]
+    const address = getNeighborField('address')
+    const range = getNeighborField('range')
+    const peerAsn = getNeighborField('AS')
     return { name, state, vrf: findField(text, 'VRF') ?? 'default', address, range, peerAsn, text }
   })
 }

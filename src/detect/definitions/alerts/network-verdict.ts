@@ -152,7 +152,9 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
   )
   const isModelOnly = alerts.data.probesOn === false
   const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence), ...notSetUp]
-  const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
+  const has = pastChecks ? 'had' : 'has'
+  const is = pastChecks ? 'was' : 'is'
+  const need = pastChecks ? 'needed' : 'need'
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
     headline,

@@ -39,7 +39,8 @@ export function toReachabilityEvent(
 
 export function toLoginEvent(hostname: string, { before, after }: TableChange): EventDraft | undefined {
   const buildEvent = createDeviceEventBuilder(hostname, 'login')
-  const [wasRefused, isRefused] = [before, after].map((row) => row?.state === 'refused')
+  const wasRefused = before?.state === 'refused'
+  const isRefused = after?.state === 'refused'
   if (wasRefused === isRefused) return undefined
   if (after?.state === 'accepted') return buildEvent('INFO', 'accepts the login again', true)
   if (!isRefused) return buildEvent('INFO', 'no longer refuses the login, because it is not being read', true)
@@ -55,7 +56,8 @@ export function toPollerEvent(
   server: string | undefined,
   { before, after }: TableChange,
 ): EventDraft | undefined {
-  const [wasDown, isDown] = [before, after].map((row) => row?.state === 'down')
+  const wasDown = before?.state === 'down'
+  const isDown = after?.state === 'down'
   if (wasDown === isDown) return undefined
   const subject = server === undefined ? 'a poller' : `the poller of server ${server}`
   if (!isDown)

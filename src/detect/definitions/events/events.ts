@@ -44,7 +44,8 @@ export function changeToCorrection(
   time: number,
 ): EventWithoutId | undefined {
   if (table !== 'cluster' || !key.startsWith(ALERT_KEY_PREFIX)) return undefined
-  const [old, current] = [before, after].map((text) => parseLoggedRow(text) as StoredAlert | undefined)
+  const old = parseLoggedRow(before) as StoredAlert | undefined
+  const current = parseLoggedRow(after) as StoredAlert | undefined
   return toCorrectionEvent(old, current, time)
 }
 

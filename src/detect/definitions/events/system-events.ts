@@ -54,7 +54,8 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   if (wasAlerting === isNowAlerting) return undefined
   const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name, 'lasting-state')
   const check = formatFieldForEvent(after, 'check') ?? name
-  const [checked, failed] = ['judged', 'failed'].map((field) => formatFieldForEvent(after, field) ?? '?')
+  const checked = formatFieldForEvent(after, 'judged') ?? '?'
+  const failed = formatFieldForEvent(after, 'failed') ?? '?'
   if (isNowAlerting) {
     const firstFailure = formatFieldForEvent(after, 'what')
     const text = `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}`
@@ -365,9 +366,8 @@ function toAcceptedHostsEvent(buildEvent: EventBuilder, { before, after }: Table
 }
 
 function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
-  const [wasThrottling, isThrottling] = [before, after].map(
-    (row) => formatFieldForEvent(row, 'state') === 'held',
-  )
+  const wasThrottling = formatFieldForEvent(before, 'state') === 'held'
+  const isThrottling = formatFieldForEvent(after, 'state') === 'held'
   if (wasThrottling === isThrottling) return undefined
   if (!isThrottling) return buildEvent('INFO', `server ${ip} holds no address back any more`, true)
   const text = `server ${ip} holds back what sends too much: ${formatFieldForEvent(after, 'detail') ?? 'some'}`

@@ -145,9 +145,10 @@ const isMatch = ({ before, after }: ReplayedChange, matches: NonNullable<LoadedR
 /** A malformed row counts as absent, as it does when a table is loaded. */
 function parseChange(transition: RowTransition, { matches }: LoadedRows): ReplayedChange {
   const { hostname, table, key, at, changed } = transition
-  const [before, after] = [transition.before, transition.after].map((row) =>
-    row === undefined ? undefined : parseStoredRow(hostname, { taken: at, changed, row }),
-  )
+  const parse = (row: string | undefined) =>
+    row === undefined ? undefined : parseStoredRow(hostname, { taken: at, changed, row })
+  const before = parse(transition.before)
+  const after = parse(transition.after)
   return {
     hostname,
     table: findTable(table)!,

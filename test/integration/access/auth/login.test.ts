@@ -134,10 +134,8 @@ describe('a session', () => {
   })
 
   it('is invalid after logout on every server that learns of it, even indirectly', () => {
-    const [second, third] = [1, 2].map(() => new SessionManager(() => 'the key')) as [
-      SessionManager,
-      SessionManager,
-    ]
+    const second = new SessionManager(() => 'the key')
+    const third = new SessionManager(() => 'the key')
     const session = sessions.create('alice', 0)
     sessions.end(session, hour)
     second.addLogouts(sessions.listLogouts(hour), hour)

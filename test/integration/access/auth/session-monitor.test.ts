@@ -35,7 +35,8 @@ afterEach(() => {
 })
 
 it('the server that verified the password revokes the session everywhere, for good, and audits it once', async () => {
-  const [issuer, peer] = [first, second].map(startLoginServer)
+  const issuer = startLoginServer(first)
+  const peer = startLoginServer(second)
   const { session } = await issuer.logIn(PAM_ONLY_USER, PASSWORD)
   await issuer.monitor.poll()
   vi.advanceTimersByTime(60_000)
@@ -63,7 +64,8 @@ it('the server that verified the password revokes the session everywhere, for go
 })
 
 it.each([PAM_ONLY_USER, 'daemon'])("the session of %s ends when it leaves netq's groups", async (user) => {
-  const [issuer, peer] = [first, second].map(startLoginServer)
+  const issuer = startLoginServer(first)
+  const peer = startLoginServer(second)
   const { session } = await issuer.logIn(user, PASSWORD)
   setReaders(first)
   await issuer.monitor.poll()
@@ -95,7 +97,8 @@ it('a restarted server rechecks its sessions before it vouches for them, and rem
 })
 
 it('while the verifying server is absent, another accepts only accounts that are active on itself', async () => {
-  const [issuer, peer] = [first, second].map(startLoginServer)
+  const issuer = startLoginServer(first)
+  const peer = startLoginServer(second)
   const { session: known } = await issuer.logIn('daemon', PASSWORD)
   const { session: unknown } = await issuer.logIn(PAM_ONLY_USER, PASSWORD)
   const lastReport = issuer.buildReport()
@@ -161,7 +164,8 @@ it('rechecks use the service netq-recheck if it exists, until the session expire
 })
 
 it('more revocations than fit in one report all reach a peer, and keep their reason', () => {
-  const [issuer, peer] = [1, 2].map(() => new SessionManager(() => 'key'))
+  const issuer = new SessionManager(() => 'key')
+  const peer = new SessionManager(() => 'key')
   const logouts = Array.from({ length: 1000 }, (_, index) => ({
     id: `${index}`,
     until: 1e6,

@@ -34,9 +34,9 @@ async function setUp(options: object = {}) {
   const store: { setting?: SsoSetting } = {
     setting: { ...parsed, name: 'oidc', created: 0, by: '', revision: randomUUID() },
   }
-  const [first, second] = [1, 2].map(() =>
-    startLoginServer(resolvePaths('/nonexistent'), async () => store.setting),
-  )
+  const startServer = () => startLoginServer(resolvePaths('/nonexistent'), async () => store.setting)
+  const first = startServer()
+  const second = startServer()
   const start = (request: object = {}) => first.post(startSsoRoute.path, { origin: ORIGIN, ...request })
   const authorize = async (request?: object) => {
     const { url, pending } = await start(request)

@@ -102,7 +102,8 @@ describe('netq watch lab', () => {
   })
 
   it('removes what a killed watcher has left, and nothing else', async () => {
-    const [stale, foreign] = ['stale', 'foreign'].map((name) => join(directory, 'labs/watched', name))
+    const stale = join(directory, 'labs/watched', 'stale')
+    const foreign = join(directory, 'labs/watched', 'foreign')
     for (const path of [stale, foreign]) mkdirSync(path, { recursive: true })
     writeFileSync(join(stale, 'watch.json'), '{}')
     expect(await watchLab(['--stop'])).toMatchObject({ status: 0, out: 'No such lab is being watched.\n' })

@@ -70,9 +70,9 @@ async function startFilledStore() {
   })
   await write()
   const directory = join(paths.redisData, 'appendonlydir')
-  const [base, increment, manifest] = ['.2.base.rdb', '.2.incr.aof', '.manifest'].map((suffix) =>
-    join(directory, `appendonly.aof${suffix}`),
-  )
+  const base = join(directory, 'appendonly.aof.2.base.rdb')
+  const increment = join(directory, 'appendonly.aof.2.incr.aof')
+  const manifest = join(directory, 'appendonly.aof.manifest')
   const target = join(paths.root, 'copy.gz')
   const copy = () => writeVerifiedCopy({ paths, store: redis, prefix, target, reserveSpace: async () => {} })
   return { ...engine, base, increment, manifest, target, copy }

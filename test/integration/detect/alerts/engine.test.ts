@@ -260,7 +260,8 @@ test('a silence on a port covers its alert', async () => {
 })
 
 test('a scheduled silence covers only its window, and what is still broken pages at its end', async () => {
-  const [from, until] = [20, 50].map((seconds) => new Date(now + 1000 * seconds).toISOString())
+  const from = new Date(now + 1000 * 20).toISOString()
+  const until = new Date(now + 1000 * 50).toISOString()
   await configure(
     `notifier-silences: [{name: work, rule: {hostname: leaf.*}, from: ${from}, until: ${until}}]`,
   )

@@ -239,13 +239,15 @@ describe('a history backup', () => {
 
   test('has the schema and the settings of the database in its base', async () => {
     const { server, directory } = await createChain()
-    const [source, base] = [server.paths.history, join(directory, '000000.base')].map((path) => {
+    const readLayout = (path) => {
       using db = new DatabaseSync(path, { readOnly: true })
       return [
         db.prepare('select sql from sqlite_schema order by name').all(),
         db.prepare('select * from pragma_page_size, pragma_auto_vacuum, pragma_user_version').get(),
       ]
-    })
+    }
+    const source = readLayout(server.paths.history)
+    const base = readLayout(join(directory, '000000.base'))
     expect(base).toEqual(source)
   })
 
@@ -430,7 +432,8 @@ describe('a restore of the history', () => {
 
 describe('an encrypted history backup', () => {
   const keyDirectory = mkdtempSync(join(tmpdir(), 'hk-'))
-  const [alice, bob] = ['alice', 'bob'].map((name) => generateAgeKey(join(keyDirectory, name)))
+  const alice = generateAgeKey(join(keyDirectory, 'alice'))
+  const bob = generateAgeKey(join(keyDirectory, 'bob'))
   afterAll(() => rmSync(keyDirectory, { recursive: true }))
 
   /** Lists the files below the backup directory that are neither manifests nor in the age format. */

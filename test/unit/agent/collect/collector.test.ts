@@ -423,11 +423,9 @@ it("polls immediately on an event from a daemon's socket, also after the daemon 
 
 it('polls immediately on output from a watch program, restarts it, and stops it with the collector', async () => {
   const programs = new Programs()
-  const [eventsFile, socket, pidFile] = ['said', 'socket', 'pid'].map((name) => programs.path(name)) as [
-    string,
-    string,
-    string,
-  ]
+  const eventsFile = programs.path('said')
+  const socket = programs.path('socket')
+  const pidFile = programs.path('pid')
   writeFileSync(eventsFile, '')
   writeFileSync(socket, '')
   const table = sampleTable('all', [programs.write('all', 'echo one 1')])

@@ -66,12 +66,11 @@ test('every service unit is declared in the catalog', () => {
 test('package scripts and log configs are generated from the catalog', () => {
   for (const name of ['netq-agent', 'netq-ts'] as const) {
     const packageServices = filterServices((declared) => declared.package === name)
-    const [postinst, prerm, postrm] = ['postinst', 'prerm', 'postrm'].map((file) =>
-      expandServices(name, read(name, file)),
-    )
-    const [logrotate, rsyslog] = ['logrotate.conf', 'rsyslog.conf'].map((file) =>
-      expandServices(name, read(name, file)),
-    )
+    const postinst = expandServices(name, read(name, 'postinst'))
+    const prerm = expandServices(name, read(name, 'prerm'))
+    const postrm = expandServices(name, read(name, 'postrm'))
+    const logrotate = expandServices(name, read(name, 'logrotate.conf'))
+    const rsyslog = expandServices(name, read(name, 'rsyslog.conf'))
     for (const serviceName of packageServices) {
       const { unit, log, supervisedByCtsAuth, writesOwnLog } = getServiceDeclaration(serviceName)
       expect(prerm, `${serviceName} is stopped`).toContain(`${unit}.service`)

@@ -86,10 +86,12 @@ test('the stratum is null if timesyncd does not report one', () => {
 })
 
 test('the multipath routes of iproute2 4.20, which are not JSON, equal those of 6.1', () => {
-  const [old, current] = ['4.20', '6.1'].map((version) => {
+  const parseRoutes = (version) => {
     const outputs = [4, 6].map((family) => captured(`multipath-ipv${family}-iproute2-${version}.txt`))
     return getLinuxTable('route').parse([...outputs, '[]'])
-  })
+  }
+  const old = parseRoutes('4.20')
+  const current = parseRoutes('6.1')
   expect(old).toEqual(current)
   expect(old?.find(({ prefix }) => prefix === '10.1.0.0/16')?.nexthops).toEqual([
     '10.0.0.6: swp2',

@@ -109,8 +109,9 @@ it.each([
   ['backup', 'stopped', 'ERROR', undefined],
   ['fault', 'backup', 'INFO', true],
 ])('a change from %s to %s is %s', (from, to, severity, recovers) => {
-  const [before, after] = [from, to].map((state) => ({ interface: 'eth1', vrid: 7, state }))
-  const event = vrrpTable.toEvent!({ hostname: 'gw1', before: before!, after: after! })
+  const before = { interface: 'eth1', vrid: 7, state: from }
+  const after = { interface: 'eth1', vrid: 7, state: to }
+  const event = vrrpTable.toEvent!({ hostname: 'gw1', before: before, after: after })
   expect([event?.severity, event?.recovers]).toEqual([severity, recovers])
   expect(event?.message).toContain(`VRRP: gw1 eth1 VRID 7: state changed from ${from} to ${to}`)
 })

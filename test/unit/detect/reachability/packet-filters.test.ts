@@ -196,12 +196,13 @@ describe('intent for a host without an agent', () => {
   })
 
   it('follows its own packets', async () => {
-    const [reach, never] = ['reach', 'never'].map((kind) => `from: ${DB.ip}, ${kind}: server01`)
-    expect([await checkRule(reach!), await checkRule(never!, drop(`ip saddr ${DB.ip} drop`))]).toEqual([
+    const reach = `from: ${DB.ip}, reach: server01`
+    const never = `from: ${DB.ip}, never: server01`
+    expect([await checkRule(reach), await checkRule(never, drop(`ip saddr ${DB.ip} drop`))]).toEqual([
       'passed',
       'passed',
     ])
-    expect(await checkRule(never!)).toContain(`${DB.ip} must never reach server01: delivered`)
+    expect(await checkRule(never)).toContain(`${DB.ip} must never reach server01: delivered`)
     expect(await checkRule(`from: ${DB.ip}, never: 172.16.10.51`, drop('drop'))).toContain(
       'is in the subnet of a target',
     )

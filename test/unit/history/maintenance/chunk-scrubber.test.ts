@@ -30,11 +30,9 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
   let found = 0
   await fc.assert(
     fc.asyncProperty(steps, fc.array(fc.nat(), { minLength: 1, maxLength: 3 }), async (steps, indexes) => {
-      const [complete, corrupt, third] = [0, 1, 2].map(() => new HistoryDb(':memory:')) as [
-        HistoryDb,
-        HistoryDb,
-        HistoryDb,
-      ]
+      const complete = new HistoryDb(':memory:')
+      const corrupt = new HistoryDb(':memory:')
+      const third = new HistoryDb(':memory:')
       const states = recordSteps(complete, steps)
       const end = states.at(-1)![0]
       recordSteps(corrupt, steps)

@@ -12,7 +12,8 @@ const readCases = (folder) =>
     name: basename(path, '.json'),
     isFixed: folder === 'fixed',
   }))
-const [known, fixed] = ['known', 'fixed'].map(readCases)
+const known = readCases('known')
+const fixed = readCases('fixed')
 
 const replays = new Map()
 

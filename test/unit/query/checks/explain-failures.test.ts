@@ -223,7 +223,8 @@ it('finds the same start time as running the check at every timestamp', async ()
       const times = [begin]
       for (const { after, isLeaf, mtu } of steps) {
         times.push(times.at(-1)! + after * SECOND)
-        const [host, name] = isLeaf ? ['leaf01', 'swp51'] : ['spine01', 'swp1']
+        const host = isLeaf ? 'leaf01' : 'spine01'
+        const name = isLeaf ? 'swp51' : 'swp1'
         history.add(times.at(-1)!, host!, { link: port(name!, { mtu }) })
       }
       const verdicts = await Promise.all(

@@ -89,7 +89,8 @@ export function overlay(): FakeNetwork {
     })
     network.address(server, 'eth1', `172.16.10.10${i}/24`)
   }
-  const [nic1, nic2] = [1, 2].map((i) => getMac(network, `server0${i}`, 'eth1')) as [string, string]
+  const nic1 = getMac(network, 'server01', 'eth1')
+  const nic2 = getMac(network, 'server02', 'eth1')
   network
     .neighbor('server01', 'eth1', '172.16.10.102', nic2)
     .neighbor('server02', 'eth1', '172.16.10.101', nic1)

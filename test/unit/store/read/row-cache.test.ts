@@ -21,9 +21,11 @@ it('gives the same result as parsing the whole row, whatever the text', () => {
 
 it('shares the next hops of routes', () => {
   const parse = createRowParsers()('route')
-  const [first, , third] = ['swp1', 'swp2', 'swp1'].map((hop, i) =>
-    parse(JSON.stringify({ vrf: 'red', prefix: `10.0.0.${i}/32`, type: 'unicast', nexthops: [hop] })),
-  )
+  const parseRoute = (i: number, hop: string) =>
+    parse(JSON.stringify({ vrf: 'red', prefix: `10.0.0.${i}/32`, type: 'unicast', nexthops: [hop] }))
+  const first = parseRoute(0, 'swp1')
+  parseRoute(1, 'swp2')
+  const third = parseRoute(2, 'swp1')
   expect(third.prefix).toBe('10.0.0.2/32')
   expect(third.nexthops).toBe(first.nexthops)
 })
