@@ -45,6 +45,7 @@ export function tally(results, status) {
  */
 export function mergeTallies(tallies) {
   const counts = tallies.map((lines) => (lines.at(-1)?.match(/\d+/g) ?? []).map(Number))
+  /** @param {number} column */
   const sumColumn = (column) => counts.reduce((sum, count) => sum + (count[column] ?? 0), 0)
   const passed = sumColumn(0)
   const failed = sumColumn(1)

@@ -118,10 +118,10 @@ export function repairSecrets(paths: InstallPaths, warn: Warn): void {
   const primary = readVersionedFile('secrets', secrets)
   const copy = readVersionedFile('secrets', secretsCopy)
   if (parseKey(primary)) {
-    if (primary !== copy) writeRecoveryCopy(secretsCopy, primary)
+    if (primary !== copy) writeRecoveryCopy(secretsCopy, primary!)
   } else if (parseKey(copy)) {
     const quarantinePath = quarantineFile(secrets)
-    replaceFile(secrets, copy, 0o600)
+    replaceFile(secrets, copy!, 0o600)
     warn(
       `${secrets} was corrupt and has been restored from ${secretsCopy}; the corrupt file was moved to ${quarantinePath}`,
     )
