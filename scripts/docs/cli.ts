@@ -46,7 +46,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   {
     title: 'Network state',
     pattern:
-      /^(show (?!alerts|audit|changes|events|\S+-history|storage|retention|notifications|silences|validation|trace|tca)|resolve )/,
+      /^(show (?!alerts|audit|changes|events|\S+-history|storage|retention|notifications|silences|validation|trace|tca|threshold)|resolve )/,
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
@@ -73,7 +73,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'History and events',
-    pattern: /^(show (?!validation|trace|tca)|diff )/,
+    pattern: /^(show (?!validation|trace|tca|threshold)|diff )/,
     intro: 'These commands show what happened earlier. See the [history guide](../guides/history.md).',
   },
   {
@@ -86,7 +86,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'Thresholds',
-    pattern: /^(show|add|del) tca /,
+    pattern: /^(show|add|set|del) (threshold|tca) /,
     intro:
       'Rules raise an alert when a value crosses a limit. See the [thresholds guide](../guides/thresholds.md).',
   },

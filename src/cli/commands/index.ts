@@ -73,6 +73,8 @@ const CHECK_SYNONYMS = new Map([
 ])
 
 function withSynonym(spec: QuerySpec): QuerySpec[] {
+  // The query keeps NetQ's keywords, from which the REST API takes its path and its parameter.
+  if (spec === builtinQueries.tca) return [{ ...spec, usage: 'show threshold [<tca-id>] [json]' }, spec]
   const synonym = CHECK_SYNONYMS.get(spec)
   return synonym ? [spec, { ...spec, usage: spec.usage.replace(toCheckName(spec), synonym) }] : [spec]
 }

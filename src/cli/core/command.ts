@@ -24,8 +24,6 @@ export interface CommandContext {
 /** Runs a command within the CLI process, and resolves to its exit status. */
 export type CommandHandler = (args: QueryArguments, context: CommandContext) => Promise<number>
 
-export type MessagesByCode = Readonly<Record<string, (facts: { readonly name?: string }) => string>>
-
 interface CommandHelp {
   /** Usage line without `netq`; see base/grammar/grammar.ts for the notation. */
   readonly usage: string
@@ -59,8 +57,6 @@ export type CliCommand = CommandHelp &
         readonly timeoutMs?: number
         /** Returns the output and exit status to use instead of an error if no daemon responds. */
         onUnreachable?(reason: string, args: QueryArguments): { text: string; status: number }
-        /** Replaces the text of some results and errors, to suit the spelling that the user has typed. */
-        readonly messages?: MessagesByCode
         /** Builds the path and JSON body of the POST request. */
         request(args: QueryArguments): { readonly path: string; readonly body?: object }
         /** Name of the netqd query, used to look up completions for its arguments. */

@@ -9,7 +9,6 @@ import { resolvePaths } from '../../base/platform/paths.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { type ParsedErrorResponse, parseErrorResponse } from '../../base/text/parse/error-response.ts'
-import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
@@ -135,7 +134,6 @@ export async function runRemoteCommand(
   args: QueryArguments,
   context: CommandContext,
 ): Promise<number> {
-  if (command.messages && !args.json) return sendWithOwnMessages(command, args, context)
   if (!(command.needsConfirmation || command.confirmsFingerprints) || args.yes)
     return sendCommand(command, args, context)
   const { io } = context
@@ -169,31 +167,6 @@ function toConfirmation(command: RemoteCommand, printed: readonly string[]): Rem
     return { path, body: { ...body, shown: printed.map((line) => line.trimEnd()) } }
   }
   return { ...command, request }
-}
-
-const selectSentence = (
-  { messages }: RemoteCommand,
-  { code, facts, sentence }: ParsedErrorResponse,
-): string => messages?.[code]?.(facts) ?? sentence
-
-/** Requests the results as JSON Lines, because only their codes identify them, and prints them as text. */
-async function sendWithOwnMessages(
-  command: RemoteCommand,
-  args: QueryArguments,
-  context: CommandContext,
-): Promise<number> {
-  const { io } = context
-  const chunks: Buffer[] = []
-  const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
-  const request = (requestArgs: QueryArguments) => command.request({ ...requestArgs, json: true })
-  const status = await sendCommand({ ...command, request }, args, { ...context, io: { ...io, out } })
-  for (const line of Buffer.concat(chunks).toString().split('\n')) {
-    const result = parseJsonObject(line) as Partial<ParsedErrorResponse> | undefined
-    const { code, facts = {}, sentence } = result ?? {}
-    // The last line holds only the exit status.
-    if (code && sentence) await io.out(`${selectSentence(command, { code, facts, sentence })}\n`)
-  }
-  return status
 }
 
 async function sendCommand(
@@ -234,7 +207,7 @@ async function sendCommand(
     const apiError = await readErrorResponse(response)
     if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
       const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
-      const sentence = ensurePeriod(selectSentence(command, apiError))
+      const sentence = ensurePeriod(apiError.sentence)
       return printCommandError(io, args, { ...apiError, sentence }, exit)
     }
     failures.push({ target, reason: apiError.sentence, notRunning: false })
@@ -335,6 +308,9 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'change delete': 'change list',
   silence: 'show silences',
   unsilence: 'show silences',
+  'add threshold': 'show threshold',
+  'set threshold': 'show threshold',
+  'del threshold': 'show threshold',
   'add tca event_id': 'show tca',
   'add tca tca_id': 'show tca',
   'del tca tca_id': 'show tca',
@@ -357,6 +333,7 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'import labels': 'show labels',
   'del imported-labels': 'show labels',
   'add filter': 'show channels',
+  'del filter': 'show channels',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.
   'config ts': 'show channels',

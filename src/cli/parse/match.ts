@@ -28,7 +28,6 @@ import {
   mayContainSecret,
 } from './secret-words.ts'
 import { measureCommandEditDistance, selectByWord, suggestOmittedWords, suggestWord } from './suggest.ts'
-import { namesThreshold, THRESHOLD_MESSAGES, toThresholdUsage } from './threshold-wording.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
 type Commands = readonly CliCommand[]
@@ -67,15 +66,7 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   const found =
     // A whole word comes before an abbreviation: `show node` is not `show node-summary`.
     matchObjectForm(commands, words, false) ?? matchLeniently(commands, words, exact)
-  if ('problem' in found && mayContainSecret(words)) return diagnoseWithoutQuoting(commands, words)
-  return namesThreshold(words) ? withThresholdWording(found) : found
-}
-
-function withThresholdWording(found: CommandMatch): CommandMatch {
-  if ('problem' in found) return { ...found, usage: found.usage.map(toThresholdUsage) }
-  const { command, args } = found
-  if (command.handledBy !== 'cts-auth' || args.json) return found
-  return { command: { ...command, messages: THRESHOLD_MESSAGES }, args }
+  return 'problem' in found && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : found
 }
 
 /** Tries abbreviations and the spellings of other CLIs, and otherwise explains the mistake. */

@@ -11,7 +11,7 @@ const SPELLINGS: ReadonlyMap<string, string> = new Map(
     'config ts add notifier loglevel': 'add notifier loglevel',
     'config ts del notifier slack': 'del notifier slack',
     'config ts del notifier pagerduty': 'del notifier pagerduty',
-    'config ts del notifier filter': 'del notifier filter',
+    'config ts del notifier filter': 'del filter',
     'config ts del notifier loglevel': 'del notifier loglevel',
     'config ts show notifier': 'show channels',
     // NetQ 2 and later
@@ -22,7 +22,7 @@ const SPELLINGS: ReadonlyMap<string, string> = new Map(
     'add notification filter': 'add filter',
     'add notification rule': 'add filter',
     'del notification channel': 'del channel',
-    'del notification filter': 'del notifier filter',
+    'del notification filter': 'del filter',
     'show notification channel': 'show channels',
     'show notification filter': 'show channels',
     'show notification rule': 'show channels',

@@ -23,11 +23,6 @@ export const addsChannel = (usage: string): boolean => usage.startsWith('add cha
 /** By the verb and the singular noun. */
 const SYNONYMS: ReadonlyMap<string, Words> = new Map(
   Object.entries({
-    'del filter': ['del notifier filter'],
-    'add threshold': ['add tca', 'add tca event_id'],
-    'set threshold': ['add tca tca_id'],
-    'del threshold': ['del tca tca_id', 'del tca'],
-    'show threshold': ['show tca', 'show tca tca_id'],
     'add silence': ['silence'],
     'del silence': ['unsilence'],
     'add change': ['change begin'],

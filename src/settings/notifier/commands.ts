@@ -189,6 +189,11 @@ export const notifierCommands: AdminCommandSpecs = {
       ...(channel && { output: String(channel) }),
     })),
   },
+  'del filter <name>': {
+    summary: 'Delete a filter',
+    values: { name: { description: EXISTING_NAME_HELP, completeFrom: 'filter' } },
+    ...edit(({ name }) => ({ do: 'del', what: 'filter', name: String(name) })),
+  },
   'add notifier silence <key> <value> (for <span>|until <end>)': {
     summary: 'Silence matching events for up to one year, for example during maintenance',
     values: { ...RULE_HELP, end: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },

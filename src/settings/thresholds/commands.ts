@@ -19,7 +19,7 @@ const OPTIONS = [
 
 const CHANNELS_HELP = { completeFrom: 'integrations', isList: true } as const
 const RULE_HELP = {
-  description: 'rule name, as listed by netq show tca',
+  description: 'rule name, as listed by netq show threshold',
   completeFrom: 'thresholds',
 } as const
 const OPTION_HELP = {
@@ -53,37 +53,60 @@ function toRequestOptions(args: QueryArguments): object {
   }
 }
 
-/** NetQ's commands for threshold-crossing alerts (TCA). `show tca` is a query. */
-export const thresholdCommands: AdminCommandSpecs = {
-  [`add tca event_id <event-id> [tca_name <name>] ${OPTIONS}`]: {
-    summary: 'Add a threshold rule, which raises an alert when a value crosses a limit',
-    values: {
-      'event-id': {
-        description: 'the value to watch, such as TCA_RX_ERRORS_UPPER; Tab lists all IDs',
-        choices: THRESHOLD_EVENT_IDS,
-      },
-      name: 'a name for the rule (default: the event ID and a number)',
-      ...OPTION_HELP,
+const addRule: AdminCommandSpecs[string] = {
+  summary: 'Add a threshold rule, which raises an alert when a value crosses a limit',
+  values: {
+    'event-id': {
+      description: 'the value to watch, such as TCA_RX_ERRORS_UPPER; Tab lists all IDs',
+      choices: THRESHOLD_EVENT_IDS,
     },
+    name: 'a name for the rule (default: the event ID and a number)',
+    ...OPTION_HELP,
+  },
+  route: addThresholdRoute,
+  body: (args) => ({ eventId: args['event-id'], name: args.name, ...toRequestOptions(args) }),
+}
+
+const changeRule: AdminCommandSpecs[string] = {
+  summary: 'Change, deactivate or suppress a threshold rule',
+  values: { 'tca-id': RULE_HELP, ...OPTION_HELP },
+  route: addThresholdRoute,
+  body: (args) => ({ tcaId: args['tca-id'], ...toRequestOptions(args) }),
+}
+
+const deleteRule: AdminCommandSpecs[string] = {
+  summary: 'Delete a threshold rule, or undo the changes to a default rule',
+  values: { 'tca-id': RULE_HELP },
+  route: deleteThresholdRoute,
+  body: (args) => ({ name: args['tca-id'] }),
+}
+
+/** `show threshold` is a query. */
+export const thresholdCommands: AdminCommandSpecs = {
+  [`add threshold [event_id] <event-id> [tca_name <name>] ${OPTIONS}`]: {
+    ...addRule,
     examples: [
-      "netq add tca event_id TCA_CPU_UTILIZATION_UPPER scope 'leaf*' threshold 90 recovery 70 duration 5m",
-      "netq add tca event_id TCA_TX_UTILIZATION_UPPER scope 'spine*,swp*' severity error threshold 80 channel noc",
-      'netq add tca event_id TCA_DOM_RX_POWER_WARNING_LOWER threshold_type vendor_set',
+      "netq add threshold event_id TCA_CPU_UTILIZATION_UPPER scope 'leaf*' threshold 90 recovery 70 duration 5m",
+      "netq add threshold event_id TCA_TX_UTILIZATION_UPPER scope 'spine*,swp*' severity error threshold 80 channel noc",
+      'netq add threshold event_id TCA_DOM_RX_POWER_WARNING_LOWER threshold_type vendor_set',
     ],
-    route: addThresholdRoute,
-    body: (args) => ({ eventId: args['event-id'], name: args.name, ...toRequestOptions(args) }),
+  },
+  [`set threshold <tca-id> ${OPTIONS}`]: {
+    ...changeRule,
+    examples: ['netq set threshold TCA_CPU_UTILIZATION_UPPER_1 suppress_until 3600'],
+  },
+  'del threshold <tca-id>': deleteRule,
+  // NetQ's commands for threshold-crossing alerts (TCA) are declared, because help and the manual list them.
+  [`add tca event_id <event-id> [tca_name <name>] ${OPTIONS}`]: {
+    ...addRule,
+    summary: 'Add a threshold rule, as NetQ spells `add threshold`',
   },
   [`add tca tca_id <tca-id> ${OPTIONS}`]: {
-    summary: 'Change, deactivate or suppress a threshold rule',
-    values: { 'tca-id': RULE_HELP, ...OPTION_HELP },
-    examples: ['netq add tca tca_id TCA_CPU_UTILIZATION_UPPER_1 suppress_until 3600'],
-    route: addThresholdRoute,
-    body: (args) => ({ tcaId: args['tca-id'], ...toRequestOptions(args) }),
+    ...changeRule,
+    summary: 'Change a threshold rule, as NetQ spells `set threshold`',
   },
   'del tca tca_id <tca-id>': {
-    summary: 'Delete a threshold rule, or undo the changes to a default rule',
-    values: { 'tca-id': RULE_HELP },
-    route: deleteThresholdRoute,
-    body: (args) => ({ name: args['tca-id'] }),
+    ...deleteRule,
+    summary: 'Delete a threshold rule, as NetQ spells `del threshold`',
   },
 }

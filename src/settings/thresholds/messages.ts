@@ -23,34 +23,33 @@ export const thresholdErrors = {
   ...withHttpStatus(404, {
     'no-tca': defineMessage(
       { name: safeTextSchema },
-      (f) => `Unknown threshold rule ${f.name}. Nothing was changed. To list the rules: netq show tca`,
+      (f) => `Unknown threshold rule ${f.name}. Nothing was changed. To list the rules: netq show threshold`,
     ),
   }),
   ...withHttpStatus(409, {
     'tca-taken': defineMessage(
       { name: safeTextSchema },
       (f) =>
-        `Threshold rule ${f.name} already exists. Nothing was changed. To change it: netq add tca tca_id ${f.name} <options>`,
+        `Threshold rule ${f.name} already exists. Nothing was changed. To change it: netq set threshold ${f.name} <options>`,
     ),
     'tca-changed': defineMessage(
       { name: safeTextSchema },
       (f) =>
-        `Threshold rule ${f.name} was changed or deleted at the same time. Nothing was changed. Check it and try again: netq show tca tca_id ${f.name}`,
+        `Threshold rule ${f.name} was changed or deleted at the same time. Nothing was changed. Check it and try again: netq show threshold ${f.name}`,
     ),
     'default-tca': defineMessage(
       { name: safeTextSchema },
       (f) =>
-        `${f.name} is a default rule and cannot be deleted. Nothing was changed. To deactivate it: netq add tca tca_id ${f.name} is_active false`,
+        `${f.name} is a default rule and cannot be deleted. Nothing was changed. To deactivate it: netq set threshold ${f.name} is_active false`,
     ),
     'many-tcas': fixedMessage(
-      'The limit of 100 threshold rules has been reached. Nothing was changed. To delete one: netq del tca tca_id <name>',
+      'The limit of 100 threshold rules has been reached. Nothing was changed. To delete one: netq del threshold <name>',
     ),
   }),
 }
 
 export const thresholdResults = {
-  // `tca-saved` and `tca-deleted` have NetQ's wording.
-  'tca-saved': defineMessage(nameFacts, () => 'Successfully added/updated tca'),
+  'tca-saved': defineMessage(nameFacts, (f) => `Saved threshold rule ${f.name}.`),
   'tca-routing': defineMessage(
     { name: safeTextSchema, channels: textListSchema, severity: safeTextSchema },
     (f) =>
@@ -66,7 +65,7 @@ export const thresholdResults = {
   'tca-reset': defineMessage(
     nameFacts,
     (f) =>
-      `Reset the default rule ${f.name}, which is active again. To deactivate it: netq add tca tca_id ${f.name} is_active false`,
+      `Reset the default rule ${f.name}, which is active again. To deactivate it: netq set threshold ${f.name} is_active false`,
   ),
-  'tca-deleted': defineMessage(nameFacts, (f) => `Successfully deleted TCA ${f.name}`),
+  'tca-deleted': defineMessage(nameFacts, (f) => `Deleted threshold rule ${f.name}.`),
 }

@@ -42,7 +42,7 @@ export const isSuppressed = (
 
 export const thresholdSetting: SettingStorage<ThresholdRule> = {
   noun: 'tca',
-  showCommand: 'netq show tca',
+  showCommand: 'netq show threshold',
   key: 'thresholds',
   restore: 'adopt',
   schema: namedRecordSchema.extend({

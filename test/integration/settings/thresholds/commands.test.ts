@@ -23,9 +23,13 @@ const netq = (line: string) => store.netq(line)
 const readStored = () => readNamedRecords(store.handle, thresholdSetting)
 const show = async (name: string) => JSON.parse((await netq(`show tca tca_id ${name} json`)).out).tca[0]
 
-test('the replies say threshold to a user who has typed that', async () => {
+test('a rule is added, changed, shown and deleted as the guide spells it', async () => {
   const { out } = await netq(`add threshold event_id ${CPU} tca_name cpu threshold 90 channel noc`)
   expect(out).toMatch(/^Saved threshold rule cpu\.\ncpu notifies noc/)
+  expect((await netq('set threshold cpu threshold 80')).out).toMatch(/^Saved threshold rule cpu\.\n/)
+  expect(JSON.parse((await netq('show threshold cpu json')).out).tca).toMatchObject([
+    { name: 'cpu', threshold: 80 },
+  ])
   expect(await netq('del threshold cpu')).toEqual({
     status: 0,
     out: 'Deleted threshold rule cpu.\n',
@@ -38,14 +42,14 @@ test('the replies say threshold to a user who has typed that', async () => {
   })
 })
 
-test('a rule is added, shown, changed and deleted with the replies of NetQ', async () => {
+test('a rule is added, shown, changed and deleted with the commands of NetQ', async () => {
   const agent = await store.addAgent('leaf01')
   await agent.send('resources', Date.now(), { cpuPercent: 5, disks: [], services: [] })
   expect(
     await netq(`add tca event_id ${CPU} scope leaf* severity error threshold 90 channel noc,pager`),
   ).toEqual({
     status: 0,
-    out: `Successfully added/updated tca\n${CPU}_1 notifies noc, pager, with severity error.\nIt now matches 1 host: leaf01.\n`,
+    out: `Saved threshold rule ${CPU}_1.\n${CPU}_1 notifies noc, pager, with severity error.\nIt now matches 1 host: leaf01.\n`,
     err: '',
   })
   expect((await netq(`add tca tca_id ${CPU}_1 recovery 70 duration 5m channel drop pager`)).status).toBe(0)
@@ -67,7 +71,7 @@ test('a rule is added, shown, changed and deleted with the replies of NetQ', asy
   await netq(`add tca tca_id ${CPU}_1 suppress_until 0 is_active false`)
   expect(await show(`${CPU}_1`)).toMatchObject({ suppressUntil: null, active: false, threshold: 90 })
 
-  expect((await netq(`del tca tca_id ${CPU}_1`)).out).toBe(`Successfully deleted TCA ${CPU}_1\n`)
+  expect((await netq(`del tca tca_id ${CPU}_1`)).out).toBe(`Deleted threshold rule ${CPU}_1.\n`)
   expect(await netq(`del tca tca_id ${CPU}_1`)).toMatchObject({ status: 1 })
   expect((await netq(`show tca tca_id ${CPU}_1`)).err).toContain('UNKNOWN: there is no threshold rule')
 })

@@ -18,9 +18,8 @@ it.each([
   ['show sites', 'show site'],
   ['show servers', 'config ts show server'],
   ['del channels a', 'del channel a'],
-  ['del filter a', 'del notifier filter a'],
-  ['set threshold a threshold 5', 'add tca tca_id a threshold 5'],
-  ['del threshold a', 'del tca tca_id a'],
+  ['delete filters a', 'del filter a'],
+  ['show thresholds a', 'show threshold a'],
   ['add silence leaf01 for 1h', 'silence leaf01 for 1h'],
   ['del silence a', 'unsilence a'],
   ['add change a', 'change begin a'],
@@ -44,7 +43,7 @@ it.each([
   ['config ts add notifier loglevel info', 'add notifier loglevel info'],
   ['config ts del notifier slack a', 'del notifier slack a'],
   ['config ts del notifier pagerduty a', 'del notifier pagerduty a'],
-  ['config ts del notifier filter a', 'del notifier filter a'],
+  ['config ts del notifier filter a', 'del filter a'],
   ['config ts del notifier loglevel', 'del notifier loglevel'],
   ['conf ts sh notif json', 'show channels json'],
   ['sh int swp1', 'show interfaces swp1'],
@@ -53,6 +52,19 @@ it.each([
 ])('%s is %s', (typed, meant) => {
   expect(find(typed)).toHaveProperty('command')
   expect(summarize(typed)).toEqual(summarize(meant))
+})
+
+it.each([
+  ['add threshold event_id TCA_LINK tca_name a', 'add tca event_id TCA_LINK tca_name a'],
+  ['add threshold TCA_LINK threshold 5', 'add tca event_id TCA_LINK threshold 5'],
+  ['set threshold a threshold 5', 'add tca tca_id a threshold 5'],
+  ['del threshold a', 'del tca tca_id a'],
+  ['show threshold json', 'show tca json'],
+  ['del filter a', 'del notifier filter a'],
+])('%s is declared as it is typed, and sends the request of %s', (line, other) => {
+  const toRequest = ({ command, args }) => command.request(args)
+  expect(find(line).command.usage).toContain(line.split(' ', 2).join(' '))
+  expect(toRequest(find(line))).toEqual(toRequest(find(other)))
 })
 
 it.each('get list delete ping top'.split(' '))('%s is a hostname', (host) => {
@@ -71,7 +83,7 @@ it.each([
   ['del server', 'netq config ts del server'],
   ['add silence', 'netq silence <hostname> for <span>'],
   ['del silence', 'netq unsilence <hostname>'],
-  ['add threshold', 'netq add threshold event_id <event-id>'],
+  ['add threshold', 'netq add threshold [event_id] <event-id>'],
   ['add tca', 'netq add tca event_id <event-id>'],
   ['create credential a snmp-v9 sesame', 'The words are not repeated'],
 ])('%s leads to: %s', (line, hint) => {
@@ -82,5 +94,7 @@ it('completes verbs, nouns and what follows', async () => {
   const complete = (...words) => completeCommandLine(commands, words, { servers: [{ root: '/nonexistent' }] })
   expect(await complete('se')).toEqual(['set', 'setup'])
   expect(await complete('add', 'cha')).toEqual(['channel'])
+  expect(await complete('set', 'thr')).toEqual(['threshold'])
+  expect(await complete('del', 'fi')).toEqual(['filter'])
   expect(await complete('set', 'probes', '')).toEqual(['off', 'on'])
 })
