@@ -327,7 +327,9 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   if (lowercaseMatch && 'command' in lowercaseMatch)
     return { problem: formatUnknown(lowercased.join(' ')), usage: formatUsageLines(lowercaseMatch.command) }
   const unprefixed = words[0] === 'config' && words[1] === 'ts' ? words.slice(2) : []
-  const misplaced = unprefixed.length > 1 && findCommand(commands, unprefixed)
+  // Not findCommand: its diagnosis would put `config ts` back, and come here again.
+  const misplaced =
+    unprefixed.length > 1 && (matchCommand(commands, unprefixed) ?? matchObjectForm(commands, unprefixed, true))
   if (misplaced && 'command' in misplaced)
     return { problem: formatUnknown(unprefixed.join(' ')), usage: formatUsageLines(misplaced.command) }
   const [first = '', ...rest] = words
