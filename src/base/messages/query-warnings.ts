@@ -456,7 +456,7 @@ export const queryWarnings = defineCatalog({
   'unknown-tca': defineMessage(
     { name: safeTextSchema },
     (f) =>
-      `UNKNOWN: there is no threshold rule named ${truncatePrintable(f.name)}. To list the rules: netq show tca`,
+      `UNKNOWN: there is no threshold rule named ${truncatePrintable(f.name)}. To list the rules: netq show threshold`,
   ),
   'disks-unwritable': defineMessage(
     { count: numberFactSchema, items: textListSchema },
@@ -486,7 +486,7 @@ export const queryWarnings = defineCatalog({
   'tca-channel-deleted': defineMessage(
     { name: safeTextSchema, channels: textListSchema },
     (f) =>
-      `NO CHANNEL: ${f.name} cannot notify ${f.channels.join(', ')}, which no longer exists. To remove it: netq add tca tca_id ${f.name} channel drop ${f.channels.join(',')}`,
+      `NO CHANNEL: ${f.name} cannot notify ${f.channels.join(', ')}, which no longer exists. To remove it: netq set threshold ${f.name} channel drop ${f.channels.join(',')}`,
   ),
 
   'no-flows': fixedMessage(
