@@ -6,7 +6,7 @@ import type { LabServer } from '../cluster/server.ts'
 import { until } from '../util/until.ts'
 import { type AlertReceivers, RECEIVER_NAMES } from './alert-receivers.ts'
 import { type AlertVerdict, formatNotifications, judgeNotifications } from './alert-verdict.ts'
-import type { NetqRunner } from './compare.ts'
+import { listAgents, type NetqRunner } from './compare.ts'
 import type { FabricNetwork } from './network.ts'
 import { OutageRunner } from './outage-run.ts'
 import { deadSwitch, type NodeScripts, type Outage } from './outages.ts'
@@ -210,7 +210,7 @@ export class AlertRunner {
   private waitUntilRotten(hostname: string): Promise<void> {
     const isRotten = async () => {
       await delay(POLL_INTERVAL_MS)
-      return / Rotten /.test((await this.netq(hostname, 'show', 'agents')).out)
+      return (await listAgents(this.netq, 'Rotten')).includes(hostname)
     }
     return until(`${hostname} is rotten`, isRotten, ROTTEN_TIMEOUT_MS)
   }

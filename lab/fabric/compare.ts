@@ -14,6 +14,13 @@ const MAX_REPORTED = 20
 /** Runs `netq` on a telemetry server. */
 export type NetqRunner = (...words: string[]) => Promise<CommandOutput>
 
+/** Returns the hostnames of the agents that have this status. */
+export async function listAgents(netq: NetqRunner, status: 'Fresh' | 'Rotten'): Promise<string[]> {
+  const { out } = await netq('show', 'agents', 'json')
+  const { agents } = JSON.parse(out) as { agents: { hostname: string; status: string }[] }
+  return agents.filter((agent) => agent.status === status).map(({ hostname }) => hostname)
+}
+
 /**
  * Waits until netq's output matches each node's own tools. Rejects with the remaining differences after `ms`.
  */

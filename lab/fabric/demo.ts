@@ -6,6 +6,7 @@ import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../clu
 import type { Progress } from '../demo/progress.ts'
 import { until } from '../util/until.ts'
 import { turnProbesOn, waitForProbes } from './agent-probes.ts'
+import { listAgents } from './compare.ts'
 import { FabricNetwork } from './network.ts'
 import { addPolledNodes, withPolledEdge } from './polled-edge.ts'
 import { forwardPorts } from './port-forward.ts'
@@ -69,9 +70,9 @@ export class FabricDemo {
     await progress.step('BGP is established and all agents report', async () => {
       await fabric.waitForConvergence()
       await until('all agents are fresh', async () => {
-        const { out } = await netq('show', 'agents')
+        const fresh = await listAgents(netq, 'Fresh')
         // An earlier demo may have added edge01.
-        return out.match(/^(?!edge01 )\S+ +Fresh /gm)?.length === count
+        return fresh.filter((hostname) => hostname !== 'edge01').length === count
       })
     })
     await progress.step('netq add device: edge01 has no agent, and is polled by SNMP', () =>
