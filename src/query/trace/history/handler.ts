@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { queryWarnings } from '../../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
-import { formatTable, toPrintable, truncatePrintable } from '../../../base/text/format/table.ts'
+import { TableLayout, toPrintable, truncatePrintable } from '../../../base/text/format/table.ts'
 import { ONSET_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { getTableTitle } from '../../../tables/index.ts'
@@ -197,17 +197,15 @@ function formatIntervals(from: string, to: string, intervals: readonly IntervalR
     formatSeconds(seconds),
     PATH_STATE_LABELS[state],
   ])
-  const [head, rule, ...rows] = formatTable(toHeaders(intervalsSchema.columns), cells).split('\n')
+  const layout = new TableLayout(toHeaders(intervalsSchema.columns))
+  layout.measure(cells)
   return [
-    toPrintable(`From ${from} to ${to} and back, until ${formatTime(intervals.at(-1)!.end)}:`),
-    summarizeIntervals(intervals),
-    '',
-    head,
-    rule,
+    `${toPrintable(`From ${from} to ${to} and back, until ${formatTime(intervals.at(-1)!.end)}:`)}\n`,
+    `${summarizeIntervals(intervals)}\n\n`,
+    layout.formatHead(),
     ...intervals.flatMap((interval, i) => [
-      rows[i],
-      ...describeInterval(interval).map((line) => `  ${toPrintable(line)}`),
+      layout.formatRows([cells[i]!]),
+      ...describeInterval(interval).map((line) => `  ${toPrintable(line)}\n`),
     ]),
-    '',
-  ].join('\n')
+  ].join('')
 }
