@@ -38,6 +38,11 @@ export interface QueryRequest {
   readonly site?: string
   /** Set by a server that merges the results of sites. The response then has NOTE_CODES_HEADER. */
   readonly forSite?: true
+  /**
+   * With `forSite`: requests JSON with the headers and cells (query/core/blocks.ts) in place of text. A
+   * server of 0.5.0 neither sends nor reads this key.
+   */
+  readonly asBlocks?: true
 }
 
 /** In REST requests to netqd's socket, the console puts this before the name of a non-administrator. */

@@ -33,7 +33,7 @@ import { parseTimeRange } from '../core/time-range.ts'
 import { builtinQueries } from '../definitions/specs.ts'
 import type { AlertOverview, StoreReader } from '../definitions/store-reader.ts'
 import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson } from './json.ts'
-import { formatAlertList, formatSingleAlert } from './text.ts'
+import { renderAlertList, renderSingleAlert } from './text.ts'
 import { buildAlertingWarnings } from './warnings.ts'
 
 /** Servers record their own state under this table name and pseudo-hostname. */
@@ -84,9 +84,9 @@ export const alertsHandler = defineQuery(
     }
     if (args.count === true) return { text: `Count of matching alerts records: ${alerts.length}\n`, warnings }
     if (alerts.length === 0) return { text: formatEmptyList(loaded, warnings.length > 0, at), warnings }
-    const text =
-      id === undefined ? formatAlertList(alerts, at) : formatSingleAlert(alerts[0]!, at, live !== undefined)
-    return { text, warnings }
+    const blocks =
+      id === undefined ? renderAlertList(alerts, at) : renderSingleAlert(alerts[0]!, at, live !== undefined)
+    return { blocks, warnings }
   },
 )
 

@@ -1,12 +1,14 @@
 import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { formatTable, toPrintable } from '../../base/text/format/table.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import { formatLabels } from '../../base/text/net/labels.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { type Alert, foldConditions, type StoredCondition } from '../../detect/definitions/alerts/alert.ts'
 import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
 import { formatWaits, toWaitsJson } from '../../detect/definitions/alerts/waits.ts'
+import type { Block } from '../core/blocks.ts'
+import { toRecordsBlock } from '../core/handler.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { checkNames } from '../definitions/check-specs.ts'
 import { ALERTS_SCHEMA } from './json.ts'
@@ -40,7 +42,7 @@ function describeAbsence(alert: Alert, at: number): string | undefined {
 }
 
 /** The summary names the host, and comes last so that it may wrap. */
-export function formatAlertList(alerts: readonly Alert[], at: number): string {
+export function renderAlertList(alerts: readonly Alert[], at: number): Block[] {
   const hasResolved = alerts.some(({ resolvedAt }) => resolvedAt !== undefined)
   const rows = alerts.map((alert) => {
     const { id, severity, since, resolvedAt, summary, notification } = alert
@@ -53,11 +55,11 @@ export function formatAlertList(alerts: readonly Alert[], at: number): string {
   const headers = toHeaders(
     ALERTS_SCHEMA.columns.filter(({ field }) => hasResolved || field !== 'resolvedAt'),
   )
-  return `Matching alerts records:\n${formatTable(headers, rows)}`
+  return [toRecordsBlock('alerts', headers, rows)]
 }
 
 /** @param isLive false for an earlier time, at which the alert cannot be acknowledged */
-export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): string {
+export function renderSingleAlert(alert: Alert, at: number, isLive: boolean): Block[] {
   const { cause, acknowledgment, recurrence } = alert
   const { rows, omitted } = foldConditions(alert)
   const details = alert.conditions.length - rows.length
@@ -91,7 +93,7 @@ export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): st
   ]
   return [
     toLines([`Alert ${alert.id}: ${alert.summary}`, ...lines, '']),
-    formatTable(['Status', 'Severity', 'Source', 'Started', 'Condition'], rows.map(toRow)),
+    { headers: ['Status', 'Severity', 'Source', 'Started', 'Condition'], rows: rows.map(toRow) },
     toLines(omitted ? [`and ${pluralize(omitted, 'more condition')}`] : []),
     toLines(
       details > 0
@@ -99,7 +101,7 @@ export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): st
         : [],
     ),
     toLines(['', 'Next steps:', ...listNextCommands(alert, isLive).map((command) => `  ${command}`)]),
-  ].join('')
+  ]
 }
 
 const toLines = (lines: readonly string[]) => lines.map((line) => `${toPrintable(line)}\n`).join('')

@@ -10,7 +10,7 @@ import { showsNoGaps } from '../definitions/test-applicability.ts'
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
 export const NOT_APPLICABLE = 'not applicable'
 
-/** Marks a text report without any result. A cluster that merges sites relies on it (sites/outcome.ts). */
+/** Ends a summary without any result. Sites of 0.5.0 send and expect these words (sites/answer.ts). */
 export const NOTHING_TO_CHECK = 'Nothing to check.\n'
 
 export const applicableSchema: JsonSchema = {

@@ -1,9 +1,10 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { queryWarnings, warningsToJson } from '../../base/messages/query-warnings.ts'
-import { formatTable, truncatePrintable } from '../../base/text/format/table.ts'
+import { truncatePrintable } from '../../base/text/format/table.ts'
 import type { CheckDefinition } from '../../detect/check-engine/types.ts'
 import { interfacesCheck } from '../../detect/checks/interfaces.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
+import { joinSections } from '../core/blocks.ts'
 import type { QueryDataSources, QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
@@ -14,7 +15,7 @@ import { explainFailures } from './explain-failures.ts'
 import {
   EXPLANATION_SCHEMAS,
   formatProbableCause,
-  formatRankedChanges,
+  renderRankedChanges,
   toCheckJsonContent,
   toExplanationJson,
 } from './explanation-report.ts'
@@ -104,20 +105,19 @@ export const checkAllHandler: QueryHandler = {
       }
       return { ...toCheckJsonContent(json, params), ...outcome }
     }
+    if (comparison) return { ...comparison.content, ...outcome }
     const unused = rows.filter(({ applicable }) => !applicable)
     const cells = [...used, ...unused].map(({ check, verdict, judged, failed, unknown, applicable }) =>
       [check, applicable ? verdict : NOT_APPLICABLE, judged, failed, unknown].map(String),
     )
-    const table = formatTable(toHeaders(COLUMNS), cells)
+    const table = { headers: toHeaders(COLUMNS), rows: cells }
     const footnote =
       unused.length > 0 ? 'Not applicable: no node uses the feature, so the check is not counted.\n' : ''
     const opening = explanation
-      ? `${formatProbableCause(explanation, at)}\n${formatRankedChanges(explanation, at)}\n`
-      : ''
-    return {
-      text: comparison?.text ?? `${opening}${table}\n${footnote}For details, run: netq check <name>\n`,
-      ...outcome,
-    }
+      ? [formatProbableCause(explanation, at), renderRankedChanges(explanation, at)]
+      : []
+    const closing = `${footnote}For details, run: netq check <name>\n`
+    return { blocks: joinSections([...opening, table, closing]), ...outcome }
   },
 }
 

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import type { QueryWarning } from '../../base/messages/query-warnings.ts'
-import { formatTable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   type CheckFinding,
@@ -16,6 +15,7 @@ import { oneWayLldpTest } from '../../detect/checks/lldp-gaps.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import type { Block, BlockContent } from '../core/blocks.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
@@ -46,7 +46,7 @@ interface CheckChange extends FindingChange {
 
 /** The failures at two points in time, which show whether a network change broke anything. */
 export interface CheckComparison {
-  readonly text: string
+  readonly content: BlockContent
   readonly records: readonly object[]
   readonly changes: readonly CheckChange[]
   /** Warnings that apply only to the earlier time. */
@@ -90,7 +90,7 @@ export async function compareWithEarlier(
   const isEmpty = changes.length === 0 && results.every(({ counts }) => counts.checkedItems === 0)
   const isUnknown = isEmpty || verdicts.has('unknown')
   return {
-    text: formatComparison(changes, earlierMs, isEmpty),
+    content: { blocks: renderComparison(changes, earlierMs, isEmpty), isEmptyCheck: isEmpty },
     changes,
     records: changes.map(toChangeRecord),
     warnings: before.warnings.filter((old) => !warnings.some((warning) => isDeepStrictEqual(warning, old))),
@@ -257,16 +257,16 @@ function createFindingMatcher(findings: readonly CheckFinding[]): (finding: Chec
   return (finding) => keys.has(toKey(finding))
 }
 
-function formatComparison(changes: readonly CheckChange[], earlierMs: number, isEmpty: boolean): string {
+function renderComparison(changes: readonly CheckChange[], earlierMs: number, isEmpty: boolean): Block[] {
   const counts = CHANGE_KINDS.flatMap((change) => {
     const { length } = changes.filter((entry) => entry.change === change)
     return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
   })
   const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
-  if (isEmpty) return summary + NOTHING_TO_CHECK
-  if (changes.length === 0) return summary
+  if (isEmpty) return [summary, NOTHING_TO_CHECK]
+  if (changes.length === 0) return [summary]
   const cells = changes.map((entry) => Object.values(toChangeRecord(entry)).slice(0, 5))
-  return `${summary}\n${formatTable(toHeaders(CHANGE_COLUMNS), cells)}`
+  return [summary, '\n', { headers: toHeaders(CHANGE_COLUMNS), rows: cells }]
 }
 
 function toChangeRecord({ change, check, finding: { hostname, about, reason, test } }: CheckChange) {

@@ -12,6 +12,7 @@ import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { parsePrefixArgument } from '../../tables/core/filters.ts'
+import { type BlockContent, joinSections } from '../core/blocks.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createArraySchema,
@@ -111,6 +112,6 @@ export const endpointsHandler = defineQuery(builtinQueries.endpoints, SCHEMA, as
     cells,
     records: () => records,
   }
-  const { text } = renderResultTable(table, params, warnings) as { text: string }
-  return { text: `${text}\n${summary}`, warnings }
+  const { blocks } = renderResultTable(table, params, warnings) as BlockContent
+  return { blocks: joinSections([blocks, summary]), warnings }
 })

@@ -1,7 +1,7 @@
 import { shortenAtClause } from '../../base/text/format/clauses.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { formatTable, toPrintable } from '../../base/text/format/table.ts'
+import { toPrintable } from '../../base/text/format/table.ts'
 import type { FoundCause } from '../../detect/definitions/alerts/continuous-checks.ts'
 import { ONSET_MS } from '../../detect/definitions/alerts/timing.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -10,6 +10,7 @@ import type { CauseRow } from '../changes/causes/fold.ts'
 import { LAYERS } from '../changes/causes/layers.ts'
 import { CHANGE_STATUSES } from '../changes/causes/rank.ts'
 import { CHANGE_SUMMARY_COLUMNS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
+import type { Block } from '../core/blocks.ts'
 import { getJsonIndent, type QueryContent, type QueryParams, type StreamedContent } from '../core/handler.ts'
 import {
   booleanSchema,
@@ -77,9 +78,9 @@ export function formatProbableCause(explanation: FailureExplanation, at: number)
   return `Probable cause: ${describeCause(cause)} (${formatAge(at - cause.members[0]!.change.changed)} ago)\n`
 }
 
-export function formatRankedChanges(explanation: FailureExplanation, at: number): string {
+export function renderRankedChanges(explanation: FailureExplanation, at: number): Block[] {
   const { onsets, causes, isComplete } = explanation
-  if (onsets.size === 0) return 'The failure start time is unknown, so no preceding changes are shown.\n'
+  if (onsets.size === 0) return ['The failure start time is unknown, so no preceding changes are shown.\n']
   const cells = causes.slice(0, MAX_TEXT_ROWS).map(({ members: [first], hosts, subject, summary }) => {
     const { change, status, layer } = first!
     const table = getTableTitle(change.table.name)
@@ -88,10 +89,12 @@ export function formatRankedChanges(explanation: FailureExplanation, at: number)
   const hidden = causes.slice(MAX_TEXT_ROWS).flatMap(({ members }) => members).length
   const isRecent = [...onsets.values()].some(({ changed }) => at - changed < ONSET_MS)
   const isEditFound = findProbableCause(explanation)?.members[0]?.layer === 'configuration'
-  return [
+  const title = 'Changes around the start of the failure, causes first'
+  const changes: Block =
     cells.length === 0
-      ? 'No changes were recorded in the minute before the failure.'
-      : `Changes around the start of the failure, causes first:\n${formatTable(toHeaders(CAUSE_COLUMNS), cells).trimEnd()}`,
+      ? 'No changes were recorded in the minute before the failure.\n'
+      : { title, headers: toHeaders(CAUSE_COLUMNS), rows: cells }
+  const remarks = [
     hidden > 0 && `${pluralize(hidden, 'lower-ranked change')} not shown; add json to list all.`,
     !isComplete &&
       'There were too many changes to read them all. For one node, run: netq <hostname> show changes',
@@ -99,8 +102,7 @@ export function formatRankedChanges(explanation: FailureExplanation, at: number)
       !isEditFound &&
       `Configuration edits can take ${ONSET_MS / 1000} s to appear. If the cause is missing, run this again.`,
   ]
-    .flatMap((line) => (line ? `${line}\n` : []))
-    .join('')
+  return [changes, ...remarks.flatMap((line) => (line ? `${line}\n` : []))]
 }
 
 export function toExplanationJson(explanation: FailureExplanation): object {

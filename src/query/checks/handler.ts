@@ -2,7 +2,6 @@ import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import { formatTable } from '../../base/text/format/table.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../console/definitions/console-api.ts'
 import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../detect/check-engine/evaluate.ts'
 import type {
@@ -11,6 +10,7 @@ import type {
   CheckVerdict,
   ListedRows,
 } from '../../detect/check-engine/types.ts'
+import { type Block, type BlockContent, formatBlocks, joinSections, type TableBlock } from '../core/blocks.ts'
 import type { QueryContent, QueryHandler, QueryParams, StreamedContent } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -34,7 +34,7 @@ import { explainFailures, type FailureExplanation } from './explain-failures.ts'
 import {
   EXPLANATION_SCHEMAS,
   formatProbableCause,
-  formatRankedChanges,
+  renderRankedChanges,
   toCheckJsonContent,
   toExplanationJson,
 } from './explanation-report.ts'
@@ -114,46 +114,50 @@ function renderReport(
   const toJson = args.numbered === true ? toPerTestJson : toReportJson
   if (args.json === true)
     return toCheckJsonContent({ ...warningsToJson(warnings), ...toJson(report) }, params)
-  if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report, warnings) }
+  if (args.numbered !== true) return report.comparison?.content ?? renderFindingsReport(report, warnings)
   const lastChanged = createLastChangedColumn(report.snapshot.at)
   return {
-    text: formatPerTestReport(report, (findings) => formatFindings(report.check, findings, lastChanged)),
+    text: formatPerTestReport(report, (findings) =>
+      formatBlocks([toFindingsTable(report.check, findings, lastChanged)]),
+    ),
   }
 }
 
-function formatReport(
+function renderFindingsReport(
   { check, result, explanation, snapshot, listed }: CheckReport,
   warnings: readonly QueryWarning[],
-): string {
+): BlockContent {
   const { at } = snapshot
   const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
   const isEmpty = verdict === 'unknown' && unknown.length === 0
-  const sections = [`${summary}\n${isEmpty ? NOTHING_TO_CHECK : ''}`]
+  const sections: (Block | Block[])[] = [`${summary}\n${isEmpty ? NOTHING_TO_CHECK : ''}`]
   if (explanation) sections.unshift(formatProbableCause(explanation, at))
-  if (failed.length > 0) sections.push(formatFindings(check, failed, failureAge))
-  if (explanation) sections.push(formatRankedChanges(explanation, at))
+  if (failed.length > 0) sections.push(toFindingsTable(check, failed, failureAge))
+  if (explanation) sections.push(renderRankedChanges(explanation, at))
   if (suppressed.length > 0)
-    sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
-  if (accepted.length > 0) sections.push(`Accepted:\n${formatFindings(check, accepted, ALERT_COLUMN)}`)
-  if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
-  if (listed) sections.push(...formatListing(check.listing!, listed))
+    sections.push({ title: 'Suppressed', ...toFindingsTable(check, suppressed, SUPPRESSED_BY_COLUMN) })
+  if (accepted.length > 0)
+    sections.push({ title: 'Accepted', ...toFindingsTable(check, accepted, ALERT_COLUMN) })
+  if (unknown.length > 0)
+    sections.push({ title: 'Not checked', ...toFindingsTable(check, unknown, lastChanged) })
+  if (listed && listed.total > 0) sections.push(toListingTable(check.listing!, listed))
   const isUnused = !isApplicable(check, result) || isFullyEvaluated(check, result, snapshot, warnings)
   const cells = tests.map((test) =>
     Object.values(test.verdict === 'unknown' && isUnused ? { ...test, verdict: NOT_APPLICABLE } : test).map(
       String,
     ),
   )
-  sections.push(formatTable(toHeaders(TEST_COLUMNS), cells))
-  return sections.join('\n')
+  sections.push({ headers: toHeaders(TEST_COLUMNS), rows: cells })
+  return { blocks: joinSections(sections), isEmptyCheck: isEmpty }
 }
 
-function formatListing({ title, columns }: CheckListing, { rows, total }: ListedRows): string[] {
+function toListingTable({ title, columns }: CheckListing, { rows, total }: ListedRows): TableBlock {
   const cells = rows.map((row) => Object.keys(columns).map((key) => row[key] ?? '-'))
   const share = rows.length < total ? ` (${rows.length} of ${total})` : ''
-  return total > 0 ? [`${title}${share}:\n${formatTable(Object.values(columns), cells)}`] : []
+  return { title: title + share, headers: Object.values(columns), rows: cells }
 }
 
 interface LastColumn<F extends CheckFinding = CheckFinding> {
@@ -187,18 +191,18 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
   return { column: FAILING_FOR, cell }
 }
 
-function formatFindings<F extends CheckFinding>(
+function toFindingsTable<F extends CheckFinding>(
   { columns }: CheckDefinition,
   findings: readonly F[],
   lastColumn: LastColumn<F>,
-): string {
+): TableBlock {
   const keys = Object.keys(columns).filter((key) => findings.some(({ about }) => about[key] !== undefined))
   const cells = findings.map((finding) => {
     const subject = keys.map((key) => finding.about[key] ?? '-')
     return [finding.hostname, ...subject, finding.reason, lastColumn.cell(finding)]
   })
   const shown = Object.fromEntries(keys.map((key) => [key, columns[key]!]))
-  return formatTable(toHeaders(listFindingColumns(shown, lastColumn.column)), cells)
+  return { headers: toHeaders(listFindingColumns(shown, lastColumn.column)), rows: cells }
 }
 
 const listFindingColumns = (subject: CheckDefinition['columns'], last: ResultColumn) => [

@@ -2,7 +2,6 @@ import type { AuditEntry } from '../../access/definitions/audit-events.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import type { ClusterView, QueryRequest } from '../../base/protocol/local-api.ts'
-import { formatTable } from '../../base/text/format/table.ts'
 import { createHostMatcher } from '../../base/text/net/hostname.ts'
 import type { CheckSources } from '../../detect/check-engine/sources.ts'
 import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
@@ -20,6 +19,7 @@ import type { SampleAccess } from '../../store/read/sample-access.ts'
 import type { ThresholdOverview } from '../../store/read/threshold-coverage.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
+import type { BlockContent, TableBlock } from './blocks.ts'
 import { toUnreadableTableJson } from './collection-warnings.ts'
 import type { ResultSchema } from './json-schema.ts'
 import type { ResultTable } from './result-table.ts'
@@ -77,8 +77,13 @@ export interface QueryDataSources extends CheckSources {
   readonly cacheKey?: object
 }
 
-/** Text output, which ends with a newline, or a JSON value. */
-export type QueryContent = { readonly text: string } | { readonly json: object }
+/**
+ * Text that ends with a newline, blocks, or a JSON value. A query that can be sent to sites returns its
+ * tables as blocks.
+ */
+export type QueryContent = { readonly text: string } | BlockContent | { readonly json: object }
+
+type SerializedType = 'text' | 'blocks' | 'json'
 
 interface ResultMetadata {
   /** Warnings about freshness or completeness. JSON content includes them as well. */
@@ -92,7 +97,7 @@ export type QueryResult = (QueryContent | StreamedContent) & ResultMetadata
 
 /** Serialized output that is too large to hold. It is produced while it is being sent. */
 export interface StreamedContent {
-  readonly type: 'text' | 'json'
+  readonly type: SerializedType
   readonly chunks: AsyncIterable<string>
 }
 
@@ -101,7 +106,7 @@ export const getJsonIndent = ({ args, inOneLine }: QueryParams): number | undefi
   args.json === true && inOneLine !== true ? 4 : undefined
 
 export interface SerializedQueryResult extends ResultMetadata {
-  readonly type: 'text' | 'json'
+  readonly type: SerializedType
   /** Ends with a newline. Empty if the result is streamed. */
   readonly body: string
   /** The text of a streamed result. It throws if the result cannot be completed. */
@@ -168,10 +173,16 @@ export function renderResultTable(
     const content = args.count === true ? { count } : { [name]: table.records() }
     return { json: buildResultJson(content, table, warnings, freshness), warnings }
   }
-  if (args.count === true) return { text: `Count of matching ${name} records: ${count}\n`, warnings }
-  if (count === 0) return { text: `No matching ${name} records found\n`, warnings }
-  return { text: `Matching ${name} records:\n${formatTable(table.headers, table.cells())}`, warnings }
+  if (args.count === true) return { blocks: [`Count of matching ${name} records: ${count}\n`], warnings }
+  if (count === 0) return { blocks: [`No matching ${name} records found\n`], warnings }
+  return { blocks: [toRecordsBlock(name, table.headers, table.cells())], warnings }
 }
+
+export const toRecordsBlock = (
+  name: string,
+  headers: TableBlock['headers'],
+  rows: TableBlock['rows'],
+): TableBlock => ({ title: `Matching ${name} records`, headers, rows })
 
 /** Surrounds the content with the keys that every JSON result has. */
 export function buildResultJson(

@@ -16,6 +16,7 @@ import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { type Block, joinSections } from '../core/blocks.ts'
 import {
   buildResultJson,
   buildUnknownHostWarnings,
@@ -28,7 +29,7 @@ import { parseTimeRange } from '../core/time-range.ts'
 import { builtinQueries } from '../definitions/specs.ts'
 import { rankOutageCauses } from './cause-query.ts'
 import { OUTAGES_SCHEMA, toGapJson, toOutageJson } from './json.ts'
-import { formatTables, formatTime, toGapTable, toOutageTable } from './outage-tables.ts'
+import { formatTime, renderTables, toGapTable, toOutageTable } from './outage-tables.ts'
 import { involvesNode, type OutageReport, readOutages, selectGaps } from './read-outages.ts'
 
 const DEFAULT_RANGE_MS = 86_400_000
@@ -97,9 +98,9 @@ export const outagesHandler = defineQuery(
     const listed = lapses.slice(0, MAX_RECORDS).map(toGapJson)
     const recorded = { from: recordedFrom, to: Math.min(range.to, found.recordedUntil ?? 0) }
     const blocks = changes
-      ? formatIncident(outages[0]!, changes, listed, isMarkdown)
+      ? renderIncident(outages[0]!, changes, listed, isMarkdown)
       : [
-          ...formatList(outages, listed, warnings.length === 0 ? recorded : undefined, isMarkdown),
+          ...renderList(outages, listed, warnings.length === 0 ? recorded : undefined, isMarkdown),
           ...beginning,
         ]
     if (isMarkdown && warnings.length > 0)
@@ -107,7 +108,7 @@ export const outagesHandler = defineQuery(
         formatMarkdownHeading(2, 'Warnings'),
         formatMarkdownList(warnings.map((one) => queryWarnings.format(one))),
       )
-    return { text: blocks.join('\n'), warnings }
+    return { blocks: joinSections(blocks), warnings }
   },
 )
 
@@ -183,13 +184,13 @@ async function loadOne(id: string, sources: QueryDataSources, at: number): Promi
 }
 
 /** @param recorded the range, if nothing casts doubt on it */
-function formatList(
+function renderList(
   outages: readonly OutageJson[],
   gaps: readonly GapJson[],
   recorded: HistoryRange | undefined,
   isMarkdown: boolean,
-): string[] {
-  const tables = formatTables([toOutageTable(outages), toGapTable(gaps)], isMarkdown)
+): Block[] {
+  const tables = renderTables([toOutageTable(outages), toGapTable(gaps)], isMarkdown)
   if (outages.length > 0) return tables
   const text = 'No matching outages records found\n'
   if (!recorded) return [text, ...tables]
@@ -220,15 +221,15 @@ async function listIncidentChanges(
 }
 
 /** Returns the blocks that describe one outage. */
-function formatIncident(
+function renderIncident(
   outage: OutageJson,
   changes: readonly IncidentChange[],
   gaps: readonly GapJson[],
   isMarkdown: boolean,
-): string[] {
+): Block[] {
   const title = `Outage ${outage.id}: ${outage.summary}`
   const facts = listOutageFacts(outage, formatTime)
-  const tables = formatTables(
+  const tables = renderTables(
     [
       { title: 'Lost paths', headers: ['From', 'To'], rows: listPathCells(outage) },
       {

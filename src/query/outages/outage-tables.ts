@@ -1,5 +1,4 @@
 import { formatMarkdownHeading, formatMarkdownTable } from '../../base/text/format/markdown.ts'
-import { formatTable } from '../../base/text/format/table.ts'
 import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
 import {
   formatAffected,
@@ -8,14 +7,11 @@ import {
   formatStart,
   type TimeFormatter,
 } from '../../detect/definitions/outages/outage-text.ts'
+import type { Block, TableBlock } from '../core/blocks.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { GAP_COLUMNS, OUTAGES_SCHEMA } from './json.ts'
 
-export interface TitledTable {
-  readonly title: string
-  readonly headers: readonly string[]
-  readonly rows: readonly (readonly string[])[]
-}
+type TitledTable = Required<TableBlock>
 
 /** With tenths of a second. */
 export const formatTime: TimeFormatter = (seconds) =>
@@ -43,11 +39,11 @@ export const toGapTable = (gaps: readonly GapJson[]): TitledTable => ({
 })
 
 /** Returns a block for each table that has rows. */
-export const formatTables = (tables: readonly TitledTable[], isMarkdown: boolean): string[] =>
+export const renderTables = (tables: readonly TitledTable[], isMarkdown: boolean): Block[] =>
   tables
     .filter(({ rows }) => rows.length > 0)
     .map(({ title, headers, rows }) =>
       isMarkdown
         ? `${formatMarkdownHeading(2, title)}\n${formatMarkdownTable(headers, rows)}`
-        : `${title}:\n${formatTable(headers, rows)}`,
+        : { title, headers, rows },
     )

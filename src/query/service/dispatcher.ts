@@ -62,11 +62,11 @@ export class QueryDispatcher {
       const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit
       return {
         status: 200,
-        type: type === 'json' ? 'application/json' : 'text/plain',
+        type: type === 'text' ? 'text/plain' : 'application/json',
         ...(chunks
           ? { body: Readable.from(chunks, { highWaterMark: 1 }), heldChars: STREAM_CHARS }
           : { body }),
-        ...(type === 'text' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
+        ...(type !== 'json' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
         ...(exitStatus === 0 ? {} : { exitStatus }),
         ...(params.forSite && { headers: { [NOTE_CODES_HEADER]: listLineCodes(warnings).join(',') } }),
       }

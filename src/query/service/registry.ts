@@ -19,8 +19,10 @@ import { impactHandler } from '../checks/impact-handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import { learnedIntentHandler } from '../checks/learned-intent-handler.ts'
 import { packetLossHandler } from '../checks/packet-loss-handler.ts'
+import { formatBlocks, serializeBlocks } from '../core/blocks.ts'
 import {
   getJsonIndent,
+  type QueryContent,
   type QueryDataSources,
   type QueryHandler,
   type SerializedQueryResult,
@@ -131,10 +133,17 @@ export async function executeQuery(
   const selectedHosts = handler.resolvesSelector ? undefined : await resolveSelector(request, sources, at)
   const result = await handler.execute({ ...request, selectedHosts }, sources, at)
   if ('chunks' in result) return { body: '', ...result }
-  if ('text' in result) {
-    const { text, ...metadata } = result
-    return { type: 'text', body: text, ...metadata }
-  }
-  const { json, ...metadata } = result
-  return { type: 'json', body: `${toSafeJson(json, getJsonIndent(request))}\n`, ...metadata }
+  const { warnings, exit } = result
+  return { ...serializeContent(result, request), warnings, ...(exit !== undefined && { exit }) }
+}
+
+function serializeContent(
+  content: QueryContent,
+  request: QueryRequest,
+): Pick<SerializedQueryResult, 'type' | 'body'> {
+  if ('json' in content)
+    return { type: 'json', body: `${toSafeJson(content.json, getJsonIndent(request))}\n` }
+  const output = 'text' in content ? { blocks: [content.text] } : content
+  if (request.asBlocks) return { type: 'blocks', body: serializeBlocks(output) }
+  return { type: 'text', body: formatBlocks(output.blocks) }
 }

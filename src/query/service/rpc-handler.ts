@@ -119,7 +119,8 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest
 /** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
 function parseQueryRequest(text: string): QueryRequest | undefined {
   try {
-    const { question, hostname, args, page, site, forSite } = JSON.parse(text) as Record<string, unknown>
+    const body = JSON.parse(text) as Record<string, unknown>
+    const { question, hostname, args, page, site, forSite, asBlocks } = body
     // SQL text is exempt from the length limit for arguments.
     const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
     const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
@@ -136,6 +137,7 @@ function parseQueryRequest(text: string): QueryRequest | undefined {
       args,
       ...(page === undefined ? {} : { page: pageSchema.parse(page) }),
       ...(forSite === true && { forSite, inOneLine: true }),
+      ...(forSite === true && asBlocks === true && { asBlocks }),
     } as Omit<QueryRequest, 'question'>
     if (question.startsWith(SITE_QUERY_PREFIX))
       return typeof site === 'string' && forSite === undefined

@@ -65,8 +65,8 @@ export const deviceCandidatesHandler = defineQuery(
       records: () => records,
     }
     const result = renderResultTable(table, params, warnings, { health, at, unreadable })
-    const hasHint = 'text' in result && records.length > 0 && params.args.count !== true
-    return hasHint ? { ...result, text: result.text + HINT } : result
+    const hasHint = 'blocks' in result && records.length > 0 && params.args.count !== true
+    return hasHint ? { ...result, blocks: [...result.blocks, HINT] } : result
   },
 )
 

@@ -1,10 +1,9 @@
 import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import { formatTable } from '../../base/text/format/table.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
 import type { InterfaceCounterDeltas } from '../../stats/store.ts'
-import { defineQuery, type QueryDataSources, type QueryParams } from '../core/handler.ts'
+import { defineQuery, type QueryDataSources, type QueryParams, toRecordsBlock } from '../core/handler.ts'
 import { parseStatsRange } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { toHeaders, withFormat } from '../core/result-columns.ts'
@@ -99,7 +98,7 @@ async function showInterfaceStats(params: QueryParams, sources: QueryDataSources
   const columns = args.errors === true ? ERROR_COLUMNS : TRAFFIC_COLUMNS
   const headers = toHeaders(columns)
   const cells = usages.map((usage) => columns.map(({ cell }) => cell(usage)))
-  return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings }
+  return { blocks: [toRecordsBlock('interface-stats', headers, cells)], warnings }
 }
 
 function toPerSecond({ from, to }: InterfaceCounterDeltas, value: number): number | null {

@@ -5,6 +5,7 @@ import { TableLayout } from '../../base/text/format/table.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { streamTableBlock } from '../core/blocks.ts'
 import {
   buildCollectionWarnings,
   buildNotProvidedWarnings,
@@ -17,6 +18,7 @@ import {
   type QueryResult,
   readSelectedHosts,
   renderResultTable,
+  toRecordsBlock,
 } from '../core/handler.ts'
 import { streamJson } from '../core/json-stream.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
@@ -93,6 +95,8 @@ export async function queryTableRows(
   const measured = new MissingRowTracker()
   const layout = await measureTable(renderer, selector.readUnsorted(measured.record))
   const warnings = [...hostWarnings, ...collectionWarnings, ...measured.warnings]
+  if (params.asBlocks)
+    return { type: 'blocks', chunks: streamCells(renderer, selector.readSorted(), layout), warnings }
   return { type: 'text', chunks: streamTable(renderer, selector.readSorted(), layout), warnings }
 }
 
@@ -153,6 +157,17 @@ async function* streamTable(
 ): AsyncGenerator<string> {
   yield `Matching ${name} records:\n${layout.formatHead()}`
   for await (const rows of splitIntoChunks(batches)) yield layout.formatRows(rows.map(toCells))
+}
+
+function streamCells(
+  { name, headers, toCells }: RowRenderer,
+  batches: Batches,
+  layout: TableLayout,
+): AsyncGenerator<string> {
+  async function* readCells(): AsyncGenerator<string[][]> {
+    for await (const rows of splitIntoChunks(batches)) yield layout.truncateRows(rows.map(toCells))
+  }
+  return streamTableBlock(toRecordsBlock(name, headers, []), readCells())
 }
 
 async function* splitIntoChunks(batches: Batches): AsyncGenerator<StoredRow[]> {

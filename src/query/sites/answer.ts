@@ -9,8 +9,11 @@ import { formatSiUnits } from '../../base/text/format/units.ts'
 import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
 import type { SiteFailureKind } from '../../settings/sites/failure.ts'
+import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
 import { EXIT_STATUS_BY_VERDICT } from '../checks/handler.ts'
+import type { BlockContent } from '../core/blocks.ts'
 import { queryHandlers } from '../service/registry.ts'
+import { fitsWhenPrinted, parseBlockContent } from './received-blocks.ts'
 
 export const MAX_SITE_BYTES = 16e6
 /** For all sites of a query together. The answers are held in memory, and merged on the main thread. */
@@ -18,18 +21,26 @@ export const MAX_TOTAL_BYTES = 48e6
 const MAX_ERROR_BYTES = 16_000
 const MAX_SENTENCE_CHARS = 2000
 const MAX_TEXT_LINES = 200_000
-const MAX_TABLES = 100
+/** For all tables of a site, with the padding of their cells. */
+const MAX_TABLE_CHARS = 32e6
 const MAX_NOTES = 200
 /** Deeper than any result. Serializing a deeply nested value would overflow the stack. */
 const MAX_JSON_DEPTH = 16
 
-/** A site's validated answer. */
-export interface SiteAnswer {
-  readonly content: string | Readonly<Record<string, unknown>>
-  /** For text, the facts are empty, and so is a code that the site did not send. */
+/** What a site of 0.5.0 sends in place of blocks. */
+interface PrintedContent extends Pick<BlockContent, 'isEmptyCheck'> {
+  readonly text: string
+}
+
+interface AnswerMetadata {
+  /** Without `json`, the facts are empty, and so is a code that the site did not send. */
   readonly notes: readonly MessageJson[]
   readonly exit: number
 }
+
+/** A site's validated answer. */
+export type SiteAnswer = AnswerMetadata &
+  (BlockContent | PrintedContent | { readonly json: Readonly<Record<string, unknown>> })
 
 export class SiteError extends Error {
   readonly kind: SiteFailureKind
@@ -70,14 +81,21 @@ export async function readAnswer(
   const text = await readBody(response, isAnswer ? MAX_SITE_BYTES : MAX_ERROR_BYTES, budget)
   if (!isAnswer) throw toSiteError(status, text)
   const isJson = request.args.json === true
-  if (!type.startsWith(isJson ? 'application/json' : 'text/plain') || !text.endsWith('\n'))
+  const isPrinted = !isJson && type.startsWith('text/plain')
+  if (!(isPrinted || type.startsWith('application/json')) || !text.endsWith('\n'))
     throw new SiteError('invalid', 'it is not the result of a query')
   // Such a server would ignore the arguments that it does not know.
   if (noteCodes === undefined) throw new SiteError('unsupported', 'upgrade it')
   if (!/^[0-2]$/.test(String(response.exit ?? 0))) throw new SiteError('invalid', 'unknown exit status')
-  if (!isJson && isTooLongToMerge(text)) throw createSizeError(`${MAX_TEXT_LINES} lines for a site`)
   const exit = Number(response.exit ?? EXIT_STATUS.success)
-  return isJson ? parseJsonAnswer(request, text, exit) : { content: text, notes: toTextNotes(response), exit }
+  if (isJson) return parseJsonAnswer(request, text, exit)
+  const content = isPrinted ? toPrintedContent(text) : parseBlockContent(parseJson(text))
+  if (!content) throw new SiteError('invalid', 'it is not the result of a query')
+  if (!fitsWhenPrinted('text' in content ? [text] : content.blocks, MAX_TEXT_LINES, MAX_TABLE_CHARS))
+    throw createSizeError(
+      `${MAX_TEXT_LINES} lines or ${formatSiUnits(MAX_TABLE_CHARS, 'B')} of tables for a site`,
+    )
+  return { ...content, notes: toTextNotes(response), exit }
 }
 
 async function readBody({ body }: SiteResponse, maxBytes: number, budget: ByteBudget): Promise<string> {
@@ -99,12 +117,17 @@ async function readBody({ body }: SiteResponse, maxBytes: number, budget: ByteBu
   }
 }
 
-/** Merging pads every row to the width of its table, which must not multiply the size of the answer. */
-function isTooLongToMerge(text: string): boolean {
-  const lines = text.split('\n', MAX_TEXT_LINES + 1)
-  const widths = lines.flatMap((line) => (/^---[- ]*$/.test(line) ? line.length : []))
-  if (lines.length > MAX_TEXT_LINES || widths.length > MAX_TABLES) return true
-  return lines.length * Math.max(0, ...widths) > 2 * MAX_SITE_BYTES
+const toPrintedContent = (text: string): PrintedContent => ({
+  text,
+  isEmptyCheck: text.includes(`\n${NOTHING_TO_CHECK}`),
+})
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new SiteError('invalid', 'it is not JSON')
+  }
 }
 
 const createSizeError = (limit: string) =>
@@ -144,12 +167,7 @@ const resultSchema = z.object({
 
 /** Rows are not checked field by field, because the site may run another release. */
 function parseJsonAnswer({ question, args }: QueryRequest, text: string, exit: number): SiteAnswer {
-  let json: unknown
-  try {
-    json = JSON.parse(text)
-  } catch {
-    throw new SiteError('invalid', 'it is not JSON')
-  }
+  const json = parseJson(text)
   const parsed = resultSchema.safeParse(json)
   if (!parsed.success || !isJsonObject(json) || isTooDeep(json))
     throw new SiteError('invalid', 'it is not the result of a query')
@@ -168,7 +186,7 @@ function parseJsonAnswer({ question, args }: QueryRequest, text: string, exit: n
   )
     throw new SiteError('invalid', 'its verdict contradicts its exit status')
   const { notes: _, ...content } = json
-  return { content, notes, exit }
+  return { json: content, notes, exit }
 }
 
 function isTooDeep(value: unknown, depth = 0): boolean {

@@ -16,8 +16,8 @@ import { classifyQuery } from '../definitions/specs.ts'
 import { queryHandlers } from '../service/registry.ts'
 import { MAX_CONCURRENT_SITE_QUERIES, type QueryQueues, type QueryScheduler } from '../service/scheduler.ts'
 import { type ByteBudget, MAX_TOTAL_BYTES, readAnswer, SiteError } from './answer.ts'
-import { mergeText } from './merge-text.ts'
 import { evaluateResults, type MergedOutcome, type SiteResult } from './outcome.ts'
+import { formatSiteReport } from './report.ts'
 import { SiteClient, type SiteTimeouts } from './site-client.ts'
 
 export interface SiteFanOutDeps {
@@ -80,7 +80,7 @@ export class SiteFanOut {
     return {
       ...reply,
       type: 'text/plain',
-      body: mergeText(outcome, hasVerdict),
+      body: formatSiteReport(outcome, hasVerdict),
       ...(warningText && { warningText }),
     }
   }
@@ -94,7 +94,12 @@ export class SiteFanOut {
     const sites = selectSites(withLocalSite(await this.readSites()), selection)
     if (request.page?.cursor !== undefined && sites.length > 1)
       throw toArgumentError('A cursor belongs to one site, so name only that site')
-    const forwarded: QueryRequest = { ...request, inOneLine: true, forSite: true }
+    const forwarded: QueryRequest = {
+      ...request,
+      inOneLine: true,
+      forSite: true,
+      ...(request.args.json !== true && { asBlocks: true }),
+    }
     const budget = { remaining: MAX_TOTAL_BYTES }
     return Promise.all(
       sites.map(async ({ name, access }) => ({
@@ -169,7 +174,7 @@ function mergeJson({ sites, notes, isComplete }: MergedOutcome, { list, hasVerdi
   const lists = new Map<string, Json[]>(list === undefined ? [] : [[list, []]])
   const statuses = sites.map(({ site, state, server, problem, answer }): SiteStatus => {
     const others: [string, unknown][] = []
-    for (const [key, value] of Object.entries((answer?.content ?? {}) as Json)) {
+    for (const [key, value] of Object.entries(answer && 'json' in answer ? answer.json : {})) {
       if (!Array.isArray(value) || !value.every(isJsonObject) || RESERVED_KEYS.includes(key)) {
         others.push([key, value])
         continue

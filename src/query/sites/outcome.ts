@@ -3,7 +3,6 @@ import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { isNotFoundWarning, type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import type { SiteStatus } from '../../settings/sites/failure.ts'
-import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
 import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'
 
 export interface SiteResult extends Pick<SiteStatus, 'site' | 'server'> {
@@ -73,9 +72,10 @@ export function evaluateResults(
 
 const isNotFound = (note: MessageJson) => isNotFoundWarning(note as QueryWarning)
 
-function isEmptyCheck({ content, exit }: SiteAnswer, isComparison: boolean): boolean {
-  if (typeof content === 'string') return content.includes(`\n${NOTHING_TO_CHECK}`)
-  const findings = isComparison ? content.against : content.unknownNodes
+function isEmptyCheck(answer: SiteAnswer, isComparison: boolean): boolean {
+  if (!('json' in answer)) return answer.isEmptyCheck === true
+  const { json, exit } = answer
+  const findings = isComparison ? json.against : json.unknownNodes
   return exit === EXIT_STATUS.indeterminate && Array.isArray(findings) && findings.length === 0
 }
 

@@ -77,6 +77,17 @@ export class TableLayout {
     return rows.map((cells) => `${cells.map(padCell).join('  ').trimEnd()}\n`).join('')
   }
 
+  /** Cuts each cell to the length that `formatRows` shows. */
+  truncateRows(rows: TableRows): string[][] {
+    const { maxLength } = this
+    return rows.map((cells) => cells.map((cell) => truncatePrintable(cell, maxLength)))
+  }
+
+  /** An upper bound of the size of the head and the measured rows. */
+  get maxChars(): number {
+    return (this.rowCount + 2) * this.widths.reduce((sum, width) => sum + width + 2, 0)
+  }
+
   private get maxLength(): number {
     const cellCount = this.headers.length * (this.rowCount + 1)
     return Math.max(DEFAULT_MAX_LENGTH, Math.floor(MAX_TABLE_CHARS / cellCount))

@@ -19,6 +19,7 @@ import {
 import { formatTable } from '../../../../src/base/text/format/table.ts'
 import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
+import { type Block, serializeBlocks } from '../../../../src/query/core/blocks.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { MAX_SITE_BYTES } from '../../../../src/query/sites/answer.ts'
 import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
@@ -66,6 +67,8 @@ const reply =
       typeof body === 'string' ? ['text/plain', body] : ['application/json', `${JSON.stringify(body)}\n`]
     response.writeHead(status, { 'content-type': type, [NOTE_CODES_HEADER]: '', ...headers }).end(content)
   }
+
+const toLocalBlocks = (...blocks: Block[]) => ({ body: serializeBlocks({ blocks }) })
 
 const toCheck = (verdict: string) => ({ verdict, failedNodes: [], truncatedResult: false })
 const PASSED = toCheck('passed')
@@ -165,8 +168,8 @@ test('a silent server is passed over once, and the connection to the next is kep
 
 test('a stale server is used only if no other is current, and its warning names the site', async () => {
   const headers = { [NOTE_CODES_HEADER]: 'stale', [WARNING_HEADER]: encodeURIComponent('STALE: old\x1b[2J') }
-  const stale = await startFakeServer(reply('old\n', headers))
-  const current = await startFakeServer(reply('new\n'))
+  const stale = await startFakeServer(reply({ blocks: ['old\n'] }, headers))
+  const current = await startFakeServer(reply({ blocks: ['new\n'] }))
   expect((await createFanOut([stale, current]).show(MACS)).body).toBe('far: new\n')
   expect(await createFanOut([stale]).show(MACS)).toMatchObject({
     body: 'far: old\n',
@@ -174,25 +177,92 @@ test('a stale server is used only if no other is current, and its warning names 
   })
 })
 
+const toMacTable = (...rows: string[][]) => ({
+  title: 'Matching mac records',
+  headers: ['Host', 'Port', 'Age'],
+  rows,
+})
+
 test('tables are merged under a Site column, and remote text stays text', async () => {
-  const toText = (...rows: string[][]) =>
-    `Matching mac records:\n${formatTable(['Host', 'Port', 'Age'], rows)}`
-  const far = await startFakeServer(
-    reply(`${toText(['😀 a  b', '', '2s ?'])}and 3 more \x1b]0;x\x07\0exit 0\n`),
-  )
-  const local = { type: 'text/plain', body: toText(['a-long-hostname', 'swp1', '1s']) }
+  const blocks = [
+    toMacTable(['😀 a  b', '', '2s ?'], ['\x1b[2J', 'a\nb', '\u202e']),
+    'and 3 more \x1b]0;x\x07\0exit 0\n',
+    { title: 'Other\x1b[2J\n', headers: ['A\r'], rows: [] },
+  ]
+  const far = await startFakeServer(reply({ blocks }))
+  const local = toLocalBlocks(toMacTable(['a-long-hostname', 'swp1', '1s']))
   const rows = [
     ['local', 'a-long-hostname', 'swp1', '1s'],
     ['far', '😀 a  b', '', '2s ?'],
+    ['far', '?[2J', 'a?b', '?'],
   ]
   expect((await createFanOut([far], local).show({ ...MACS, site: 'all' })).body).toBe(
-    `far: and 3 more ?]0;x??exit 0\n\nMatching mac records:\n${formatTable(['Site', 'Host', 'Port', 'Age'], rows)}`,
+    [
+      'far: and 3 more ?]0;x??exit 0\n',
+      `Matching mac records:\n${formatTable(['Site', 'Host', 'Port', 'Age'], rows)}`,
+      `Other?[2J?:\n${formatTable(['Site', 'A?'], [])}`,
+    ].join('\n'),
   )
+  expect(far.seen.queries).toMatchObject([{ forSite: true, asBlocks: true }])
 })
 
-test('short rows under a wide header do not inflate the result', async () => {
-  const far = await startFakeServer(reply(`Host\n${'-'.repeat(100_000)}\n${'a\n'.repeat(1000)}`))
-  expect((await createFanOut([far]).show(MACS)).warningText).toContain('too large')
+test('a line that lines up with the columns does not become a row', async () => {
+  const far = await startFakeServer(reply({ blocks: [toMacTable(['leaf', 'swp1', '1s']), 'Done\n'] }))
+  const table = formatTable(['Site', 'Host', 'Port', 'Age'], [['far', 'leaf', 'swp1', '1s']])
+  const { body } = await createFanOut([far]).show(MACS)
+  expect(body).toBe(`far: Done\n\nMatching mac records:\n${table}`)
+})
+
+test('a fake site of 0.5.0 is printed unmerged under its name, and its verdict counts', async () => {
+  const table = formatTable(['Test', 'Verdict'], [['0', 'failed']])
+  const far = await startFakeServer(reply(`Failed: 1\x1b[2J\n\n${table}`, { [EXIT_STATUS_HEADER]: '1' }))
+  const local = toLocalBlocks({ headers: ['Test', 'Verdict'], rows: [['0', 'passed']] })
+  expect(await createFanOut([far], local).show({ ...CHECK, args: {} })).toMatchObject({
+    exitStatus: 1,
+    body: `\
+Site    Test    Verdict
+------  ------  ---------
+local   0       passed
+
+far:
+Failed: 1?[2J
+
+Test    Verdict
+------  ---------
+0       failed
+
+Site    Verdict
+------  ---------
+local   passed
+far     failed
+
+Overall verdict: failed
+`,
+  })
+})
+
+test.each<[string, string, object | string]>([
+  ['no blocks', 'invalid', PASSED],
+  ['a cell that is not text', 'invalid', { blocks: [{ headers: ['Host'], rows: [[{}]] }] }],
+  ['a short row', 'invalid', { blocks: [toMacTable(['leaf'])] }],
+  ['a title that is not text', 'invalid', { blocks: [{ ...toMacTable(), title: 1 }] }],
+  ['too many columns', 'invalid', { blocks: [{ headers: Array(65).fill('Host'), rows: [] }] }],
+  ['too many tables', 'invalid', { blocks: Array(201).fill(toMacTable()) }],
+  ['too many rows', 'too large', { blocks: [{ headers: ['Host'], rows: Array(200_001).fill(['a']) }] }],
+  ['too many lines', 'too large', { blocks: ['a\n'.repeat(200_001)] }],
+  ['too many printed lines', 'too large', 'a\n'.repeat(200_001)],
+  [
+    'short rows under a wide header',
+    'too large',
+    { blocks: [{ headers: ['x'.repeat(100_000)], rows: Array(1000).fill(['a']) }] },
+  ],
+])('a check of a site that sends %s is unknown', async (_, problem, body) => {
+  const far = await startFakeServer(reply(body))
+  expect(await createFanOut([far]).show({ ...CHECK, args: {}, site: 'far' })).toMatchObject({
+    exitStatus: 2,
+    warningText: expect.stringContaining(problem),
+    body: expect.stringContaining('Overall verdict: unknown'),
+  })
 })
 
 test('a row cannot name another site, and counts add up', async () => {
@@ -207,7 +277,7 @@ test('a row cannot name another site, and counts add up', async () => {
 
 test('a host that is not found is unknown while a site is missing', async () => {
   const local = {
-    ...{ type: 'text/plain', body: 'No matching mac records found\n', exitStatus: 1 },
+    ...{ ...toLocalBlocks('No matching mac records found\n'), exitStatus: 1 },
     ...{ warningText: 'Unknown host.', headers: { [NOTE_CODES_HEADER]: 'unknown-host' } },
   }
   const down = { address: freshAddresses()[0], fingerprint: identity.fingerprint }
@@ -244,34 +314,42 @@ test.each<[string, string, object, string]>([
   expect([toJson(result).verdict, result.exitStatus]).toEqual([verdict, verdict === 'passed' ? undefined : 2])
 })
 
-test.each([
+test.each<[object | string, string]>([
+  [{ blocks: ['Total Nodes: 1\nNothing to check.\n'] }, 'unknown'],
+  [{ blocks: ['Total Nodes: 1\n'], isEmptyCheck: true }, 'passed'],
+  // As 0.5.0 sends them.
   ['Total Nodes: 1\n\nNot checked:\n', 'unknown'],
   ['Total Nodes: 1\nNothing to check.\n', 'passed'],
-])('the text %j of a site without the VRF', async (report, verdict) => {
+])('the report %j of a site without the VRF', async (report, verdict) => {
   const headers = { ...UNKNOWN_EXIT, [NOTE_CODES_HEADER]: 'unknown-value', [WARNING_HEADER]: 'UNKNOWN' }
   const far = await startFakeServer(reply(report, headers))
-  const result = await createFanOut([far], { type: 'text/plain', body: 'ok\n' }).show({ ...CHECK, args: {} })
+  const result = await createFanOut([far], toLocalBlocks('ok\n')).show({ ...CHECK, args: {} })
   expect(result.body).toContain(`Overall verdict: ${verdict}`)
 })
 
 test('a stale server is passed over, and its "not found" is unknown', async () => {
   const warnings = 'STALE: this data is 5m old.\nUNKNOWN: no agent named leaf.'
   const stale = await startFakeServer(
-    reply('none\n', {
-      [WARNING_HEADER]: encodeURIComponent(warnings),
-      [NOTE_CODES_HEADER]: 'stale,unknown-host',
-      [EXIT_STATUS_HEADER]: '1',
-    }),
+    reply(
+      { blocks: ['none\n'] },
+      {
+        [WARNING_HEADER]: encodeURIComponent(warnings),
+        [NOTE_CODES_HEADER]: 'stale,unknown-host',
+        [EXIT_STATUS_HEADER]: '1',
+      },
+    ),
   )
-  const current = await startFakeServer(reply('new\n'))
+  const current = await startFakeServer(reply({ blocks: ['new\n'] }))
   expect((await createFanOut([stale, current]).show(MACS)).body).toBe('far: new\n')
   expect((await createFanOut([stale]).show(MACS)).exitStatus).toBe(2)
 })
 
 test('each site has its own count, and a stale site is the first warning', async () => {
   const body = 'Count of matching mac records: 2\n'
-  const far = await startFakeServer(reply(body, { [NOTE_CODES_HEADER]: 'stale', [WARNING_HEADER]: 'STALE' }))
-  const local = { type: 'text/plain', body, warningText: 'CLOCK' }
+  const far = await startFakeServer(
+    reply({ blocks: [body] }, { [NOTE_CODES_HEADER]: 'stale', [WARNING_HEADER]: 'STALE' }),
+  )
+  const local = { ...toLocalBlocks(body), warningText: 'CLOCK' }
   expect(await createFanOut([far], local).show({ ...MACS, site: 'all' })).toMatchObject({
     body: `local: ${body}far: ${body}`,
     warningText: 'far: STALE\nlocal: CLOCK',
@@ -280,15 +358,21 @@ test('each site has its own count, and a stale site is the first warning', async
 
 test('a wide cell of one site does not pad the rows of another', async () => {
   const wide = 'x'.repeat(100_000)
-  const far = await startFakeServer(
-    reply(`Host${' '.repeat(wide.length - 2)}Port\n${'-'.repeat(wide.length)}  ----\n${wide}  swp1\n`),
-  )
-  const body = formatTable(['Host', 'Port'], Array(1000).fill(['leaf', 'swp1']))
-  const merged = String(
-    (await createFanOut([far], { type: 'text/plain', body }).show({ ...MACS, site: 'all' })).body,
-  )
+  const headers = ['Host', 'Port']
+  const far = await startFakeServer(reply({ blocks: [{ headers, rows: [[wide, 'swp1']] }] }))
+  const local = toLocalBlocks({ headers, rows: Array(1000).fill(['leaf', 'swp1']) })
+  const merged = String((await createFanOut([far], local).show({ ...MACS, site: 'all' })).body)
   expect(merged.length).toBeLessThan(10 * wide.length)
   expect(merged.match(/swp1/g)).toHaveLength(1001)
+})
+
+test('a wide cell does not pad the rows of another table of the same site', async () => {
+  const wide = toMacTable(['x'.repeat(10_000), '', ''])
+  const long = toMacTable(...Array(1000).fill(['leaf', 'swp1', '1s']))
+  const far = await startFakeServer(reply({ blocks: [wide, long] }))
+  const merged = String((await createFanOut([far]).show(MACS)).body)
+  expect(merged.length).toBeLessThan(100_000)
+  expect(merged.match(/swp1/g)).toHaveLength(1000)
 })
 
 test('a token can be replaced while the store of a pinned server is down', async () => {

@@ -55,6 +55,13 @@ it('takes the query of a node with release 0.5.0, which also has a table and an 
   expect(await parseAsNetqd({ table: 'link', show: 0, args: {} })).toBeUndefined()
 })
 
+it('sends blocks only to a site that asks for them, which release 0.5.0 does not', async () => {
+  const request = { question: 'agents', args: {}, forSite: true, inOneLine: true }
+  expect(await parseAsNetqd(request)).toEqual(request)
+  expect(await parseAsNetqd({ ...request, asBlocks: true })).toEqual({ ...request, asBlocks: true })
+  expect(await parseAsNetqd({ question: 'agents', args: {}, asBlocks: true })).not.toHaveProperty('asBlocks')
+})
+
 it('sends an error as a problem document, or as plain text to a client that does not ask for one', async () => {
   const reason = apiErrors.create('no-time', { word: 'soon' })
   const reject = () => Promise.reject(new ApiError(reason))

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { formatTable } from '../../../../src/base/text/format/table.ts'
+import { formatBlocks } from '../../../../src/query/core/blocks.ts'
 import { decodeCursor } from '../../../../src/query/core/page-cursor.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
 import { agent, FakeReader, healthy, NOW, show, stored } from '../../../support/query/fake-reader.ts'
@@ -61,6 +62,15 @@ describe('a large result', () => {
     expect(rows.map(([, , prefix, hostname]) => `${hostname} ${prefix}`)).toEqual(listNames(amounts))
     expect(body).toBe(`${title}\n${formatTable(head.split(/ {2,}/), rows)}`)
     expect(warnings).toMatchObject([{ code: 'no-rows' }])
+  })
+
+  it('streams the cells and warnings of that text to another site', async () => {
+    const request = { question: 'ip-routes', args: {}, forSite: true } as const
+    const text = await show(request, reader, NOW)
+    const { type, body, chunks, warnings } = await show({ ...request, asBlocks: true }, reader, NOW)
+    expect([type, warnings]).toEqual(['blocks', text.warnings])
+    expect(chunks).toBeDefined()
+    expect(formatBlocks(JSON.parse(body).blocks) === text.body).toBe(true)
   })
 
   it('ends a page early, with a cursor', async () => {
