@@ -43,8 +43,6 @@ export interface AgentOptions {
   /** Enables interface statistics. `lines` returns one sample as batch lines; its errors are only logged. */
   readonly sample?: { lines(): string[]; everyMs?: number }
   readonly observer?: PipelineObserver
-  /** The number of warnings about the configuration, which the heartbeat reports. */
-  readonly configWarnings?: number
   readonly labels?: AgentReportedInfo['labels']
 }
 
@@ -132,7 +130,6 @@ export class Agent implements HeartbeatSource {
       agentStart: this.agentStart.time,
       stats: this.options.sample !== undefined,
       heartbeatMs: this.options.heartbeatMs,
-      ...(this.options.configWarnings ? { configWarnings: this.options.configWarnings } : {}),
       ...(this.options.labels && { labels: this.options.labels }),
       ...(this.source?.notProvided && { notProvided: this.source.notProvided }),
       ...this.writer!.getHealth(),

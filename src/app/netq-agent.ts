@@ -36,8 +36,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks, logLevel } = this.deps
     requireSupportedFileFormats(paths, 'netq-agent')
-    const { agent: config, userCommands, warnings } = await readNetqConfig(paths)
-    for (const warning of warnings) log.warning(warning)
+    const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = toVrfDevice(config.vrf)
     const masterClock = new MasterClock()
@@ -63,7 +62,6 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         port: config.port,
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
-        configWarnings: warnings.length,
         labels: config.labels,
         log,
         createSource,

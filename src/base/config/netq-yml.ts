@@ -14,7 +14,8 @@ import {
 import { parseDuration } from '../text/parse/time.ts'
 import { omitNvidiaServer, readNvidiaServers } from './nvidia-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
-import { normalizeSpaces, readUserTextIfExists } from './text-decoding.ts'
+import { readUserTextIfExists } from './text-decoding.ts'
+import { findHiddenCharacter } from './typography.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import { listConfigFiles } from './yaml-files.ts'
 import {
@@ -22,7 +23,6 @@ import {
   type ConfigIssue,
   configFileSchema,
   createConfigIssue,
-  formatIssue,
   isNotifierSection,
   type ParsedYamlFile,
   parseYamlFile,
@@ -53,8 +53,6 @@ export interface NetqConfig {
   readonly backup: BackupSettings
   /** Operator-defined commands that the agent runs and reports as services. */
   readonly userCommands: readonly UserCommand[]
-  /** Files and YAML tags that were ignored, one line each. */
-  readonly warnings: readonly string[]
 }
 
 /** Schedule and retention of cts-backup on a telemetry server. */
@@ -84,18 +82,14 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const stats: Section<'netq-stats'> = {}
   const backup: Section<'netq-backup'> = {}
   let userCommands: readonly UserCommand[] = []
-  const warnings: ConfigIssue[] = []
   for (const path of listConfigFiles(paths)) {
-    const text = readUserTextIfExists(path)
-    if (text === undefined) continue
-    const read = await readConfigFile(path, text, schema, z).catch((error: unknown) => {
+    const read = await readConfigFile(path, schema, z).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error
       issues.push(...error.issues)
     })
     if (!read) continue
     const { parsed, nvidia } = read
     issues.push(...nvidia.issues)
-    warnings.push(...parsed.warnings)
     const result = schema.safeParse(omitNvidiaServer(parsed))
     if (result.success) {
       Object.assign(agent, nvidia.keys, result.data['netq-agent'])
@@ -104,12 +98,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       const commands = result.data['user-commands']
       if (commands) userCommands = toUserCommands(commands)
     } else {
-      const errors = result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed))
-      // An ignored tag, as in `user-commands: !include x.yml`, explains the error in its line.
-      issues.push(
-        ...errors,
-        ...parsed.warnings.filter(({ line }) => errors.some((error) => error.line === line)),
-      )
+      issues.push(...result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed)))
     }
     if (path !== paths.netqConfig) issues.push(...findMisplacedSections(parsed, paths.netqConfig))
   }
@@ -135,11 +124,12 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       maxAgeMs: max_age === undefined ? undefined : parseDuration(max_age),
     },
     userCommands,
-    warnings: warnings.map(formatIssue),
   }
 }
 
-async function readConfigFile(path: string, text: string, schema: z.ZodType, zod: typeof z) {
+async function readConfigFile(path: string, schema: z.ZodType, zod: typeof z) {
+  const text = readUserTextIfExists(path)
+  if (text === undefined) return undefined
   const parsed = await parseYamlFile(path, text, schema)
   return { parsed, nvidia: readNvidiaServers(parsed, zod, serverSchemas(zod)) }
 }
@@ -214,7 +204,7 @@ function serverSchemas(zod: typeof z) {
     }),
     port: integerSchema(zod, 'port', 1025, 65535),
     vrf: string(vrfRule).refine(
-      (name) => VRF_NAME_PATTERN.test(name) && normalizeSpaces(name) === name,
+      (name) => VRF_NAME_PATTERN.test(name) && findHiddenCharacter(name) === undefined,
       vrfRule,
     ),
   }

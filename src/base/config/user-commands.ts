@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { straightenCode } from './text-decoding.ts'
+import { hasTypographicSyntax, TYPOGRAPHIC_SYNTAX_PROBLEM } from './typography.ts'
 import { strictMappingSchema } from './yaml-validation.ts'
 
 /** An operator-defined command that the agent runs periodically and reports as a service. */
@@ -16,6 +16,9 @@ export interface UserCommand {
 /** Service name for commands that belong to no systemd service. */
 const NO_SERVICE = 'misc'
 const NAME_PATTERN = /^[\w.@-]{1,64}$/
+/** The arguments of the shell's `test`. No program's name looks like their beginning. */
+const TEST_ARGUMENTS =
+  /^(-[a-zA-Z] |[^\s,'"]+ +(-nt|-ot|-ef|[!=]?=) |(\$\(.*\)|`.*`|\$\S+|\d+) +(-eq|-ne|-[lg][te]|[!=]?=) )/
 
 /**
  * Schema of the `user-commands` section. A period is in seconds, as a number or a string. A command is a
@@ -36,7 +39,15 @@ export function userCommandsSchema(zod: typeof z) {
         .transform(Number)
         .refine((seconds) => Number.isInteger(seconds) && seconds >= 10 && seconds <= 86_400, period),
       key: nameSchema('key'),
-      command: union([string().min(1, command), array(string().min(1, command)).min(1, command)], command),
+      command: union([string().min(1, command), array(string().min(1, command)).min(1, command)], command)
+        .refine(
+          (written) => !(isArgumentList(written) && TEST_ARGUMENTS.test(String(written))),
+          'a comma makes this shell test a list: put all of `command` in single quotes',
+        )
+        .refine(
+          (written) => isArgumentList(written) || !hasTypographicSyntax(String(written)),
+          `\`command\` ${TYPOGRAPHIC_SYNTAX_PROBLEM}`,
+        ),
       run: literal('always', '`run` must be `always` or omitted').optional(),
     },
     'a command must have the keys period, key and command',
@@ -75,9 +86,15 @@ export function toUserCommands(
   )
 }
 
-/** As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. */
+const isArgumentList = (command: string | readonly string[]): boolean =>
+  Array.isArray(command) && command.length > 1
+
+/**
+ * As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. To YAML,
+ * the shell test `[ -e /run/x ]` is such a list too.
+ */
 function toCommandLine(command: string | readonly string[]): string {
-  if (typeof command === 'string') return straightenCode(command)
-  if (command.length === 1) return straightenCode(command[0]!)
+  if (typeof command === 'string') return command
+  if (command.length === 1) return TEST_ARGUMENTS.test(command[0]!) ? `[ ${command[0]} ]` : command[0]!
   return command.map((arg) => `'${arg.replaceAll("'", `'\\''`)}'`).join(' ')
 }

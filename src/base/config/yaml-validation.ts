@@ -2,11 +2,10 @@ import type { Document } from 'yaml'
 import type { z } from 'zod'
 import { truncatePrintable } from '../text/format/table.ts'
 import { ConfigError, type ConfigIssue } from './config-error.ts'
-import { normalizeSpaces } from './text-decoding.ts'
+import { findHiddenCharacter } from './typography.ts'
 import { loadYaml, type YamlProblem, yaml } from './yaml/library.ts'
 import { parseYamlSyntax, type YamlSyntax } from './yaml/parser.ts'
 import { mayBeSecret } from './yaml/secret-keys.ts'
-import { findIgnoredTags } from './yaml/tags.ts'
 import { YamlValueReader } from './yaml/values.ts'
 
 export { ConfigError, type ConfigIssue, formatIssue } from './config-error.ts'
@@ -46,8 +45,6 @@ export interface ParsedYamlFile extends YamlSyntax {
   readonly path: string
   /** The document as plain values; {} for an empty file. */
   readonly value: Record<string, unknown>
-  /** The YAML tags that were ignored. */
-  readonly warnings: readonly ConfigIssue[]
   /** Returns the values with the types that another schema wants. Throws like parseYamlFile. */
   readAs(schema: z.ZodType): Record<string, unknown>
 }
@@ -66,7 +63,8 @@ export async function parseYamlFile(path: string, text: string, schema?: z.ZodTy
   const throwIfAny = (found: readonly YamlProblem[]) => {
     if (found.length > 0) throw new ConfigError(found.map(toIssue))
   }
-  const readWith = (reader: YamlValueReader, wanted?: z.ZodType) => {
+  const readAs = (wanted?: z.ZodType) => {
+    const reader = new YamlValueReader(document)
     const value = reader.read(document.contents, wanted) ?? {}
     throwIfAny(reader.problems)
     if (typeof value !== 'object' || Array.isArray(value))
@@ -74,11 +72,7 @@ export async function parseYamlFile(path: string, text: string, schema?: z.ZodTy
     return value as Record<string, unknown>
   }
   throwIfAny(problems)
-  const reader = new YamlValueReader(document, { dropsTagsFromInvalidText: true })
-  const value = readWith(reader, schema)
-  const warnings = [...findIgnoredTags(document), ...reader.warnings].sort((a, b) => a.offset - b.offset)
-  const readAs = (wanted: z.ZodType) => readWith(new YamlValueReader(document), wanted)
-  return { path, ...syntax, value, warnings: warnings.map(toIssue), readAs }
+  return { path, ...syntax, value: readAs(schema), readAs }
 }
 
 const NOT_A_MAPPING = 'expected a section such as `netq-agent:`, or other keys with values, at the top level'
@@ -158,11 +152,10 @@ function createIssueAtOffset(
 ): ConfigIssue {
   const line = Math.max(1, lines.linePos(offset).line)
   const text = source.slice(lines.lineStarts[line - 1], lines.lineStarts[line]).replace(/\s#.*/, '')
-  const char = text
-    .match(/[^ -~]/g)
-    ?.find((other) => /[‐-―−‘-„]/.test(other) || normalizeSpaces(other) !== other)
+  const punctuation = /[‐-―−‘-„]/.exec(text)?.[0]
+  const char = punctuation ?? findHiddenCharacter(text)
   if (char === undefined) return { path, line, message }
-  const kind = /[‐-―−‘-„]/.test(char) ? 'a typographic dash or quote' : 'a no-break or invisible space'
+  const kind = punctuation ? 'a typographic dash or quote' : 'a no-break or invisible space'
   const code = char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
   return { path, line, message: `${message}. The line contains ${kind} (U+${code}): retype it` }
 }

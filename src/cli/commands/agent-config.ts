@@ -22,7 +22,7 @@ import { errorMessage } from '../../base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../base/platform/paths.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
-import { formatTable, toPrintable } from '../../base/text/format/table.ts'
+import { formatTable } from '../../base/text/format/table.ts'
 import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
@@ -58,20 +58,13 @@ function requireRoot(paths: InstallPaths, command: string): void {
  * not world-readable.
  * @param command the command line without `netq`, for the sudo hint
  */
-async function readAgentConfig(paths: InstallPaths, command: string, io: CommandIo): Promise<AgentConfig> {
+async function readAgentConfig(paths: InstallPaths, command: string): Promise<AgentConfig> {
   try {
-    return await readAndWarn(paths, io)
+    return (await readNetqConfig(paths)).agent
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
     throw new RootRequiredError(`${paths.netqConfig} is not readable by this user. Run: sudo netq ${command}`)
   }
-}
-
-/** Reads the agent configuration, and prints its warnings on standard error. */
-async function readAndWarn(paths: InstallPaths, io: CommandIo): Promise<AgentConfig> {
-  const { agent, warnings } = await readNetqConfig(paths)
-  for (const warning of warnings) await io.err(`Warning: ${toPrintable(warning)}\n`)
-  return agent
 }
 
 /** These print one line, on standard output or standard error, and return the exit status. */
@@ -102,7 +95,7 @@ function defineShowCommand(
     const paths = getNodePaths(context)
     let agent: AgentConfig
     try {
-      agent = await readAgentConfig(paths, command, context.io)
+      agent = await readAgentConfig(paths, command)
     } catch (error) {
       if (error instanceof RootRequiredError) throw error
       const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
@@ -158,7 +151,7 @@ export const showAgentServers = defineShowCommand('config show server', async (a
 })
 
 export const showAgentLogLevel: CommandHandler = async ({ json }, context) => {
-  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel', context.io)
+  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
   return succeed(context.io, json ? toSafeJson({ loglevel: logLevel }, 4) : `Log level: ${logLevel}`)
 }
 
@@ -390,8 +383,6 @@ export const controlAgentService: CommandHandler = async (args, context) => {
     await io.out('netq-agent is not running. To start it, run: netq config start agent\n')
     return EXIT_STATUS.negative
   }
-  // The status of a running agent does not depend on whether this user can load the files.
-  await readAndWarn(paths, io).catch(() => {})
   const { status } = readLocalAgentState(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
   const warnings = status ? listAgentWarnings({ status }, status.servers, Date.now()) : []
@@ -404,7 +395,7 @@ export const controlAgentService: CommandHandler = async (args, context) => {
  */
 async function launchAgent(paths: InstallPaths, io: CommandIo, label: string, action: () => Promise<void>) {
   try {
-    await readAndWarn(paths, io)
+    await readNetqConfig(paths)
   } catch (error) {
     const advice = 'Nothing was started or stopped. Fix the configuration and try again.'
     return fail(io, `${formatConfigError(error)}\n${advice}`)

@@ -57,7 +57,7 @@ export async function parseNotifierSections(
   text: string,
   path: string,
 ): Promise<{ sections: NotifierSections; settings: NotifierSettings; warnings: string[] }> {
-  const { file, schema } = await parseNotifierFile(path, text)
+  const { file, schema, warnings } = await parseNotifierFile(path, text)
   const result = schema.safeParse(file.value)
   const schemaErrors = (result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file))
   const errors = [...schemaErrors, ...validateNames(file)]
@@ -66,7 +66,7 @@ export async function parseNotifierSections(
   return {
     sections: toStoredSections(file),
     settings: toSettings(result.data),
-    warnings: [...file.warnings, ...listRuleIssues(file)].map(formatIssue),
+    warnings: [...warnings, ...listRuleIssues(file)].map(formatIssue),
   }
 }
 
@@ -88,8 +88,7 @@ async function parseNotifierFile(path: string, text: string) {
   const schema = notifierFileSchema(z)
   const file = await parseYamlFile(path, text, schema)
   normalizeSpellings(file)
-  const warnings = [...file.warnings, ...normalizeChannelSpellings(file)]
-  return { file: { ...file, warnings }, schema }
+  return { file, schema, warnings: normalizeChannelSpellings(file) }
 }
 
 const STRICT_ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/

@@ -1,4 +1,3 @@
-import { listTaggedTexts } from '../../base/config/yaml/tags.ts'
 import {
   type ConfigIssue,
   createConfigIssue,
@@ -32,9 +31,8 @@ function listSecrets(sections: Fields): { path: PropertyKey[]; secret: string }[
  */
 export function findUnresolvedSecrets(file: ParsedYamlFile, stored: Fields): ConfigIssue[] {
   const known = new Set(listSecrets(stored).map(({ secret }) => secret))
-  const tagged = listTaggedTexts(file.document)
   return listSecrets(file.value).flatMap(({ path, secret }) => {
-    const problem = known.has(secret) ? undefined : describeUnresolvedSecret(secret, tagged.has(secret))
+    const problem = known.has(secret) ? undefined : describeUnresolvedSecret(secret)
     const message = `\`${String(path.at(-1))}\` ${problem} to netq add channel or netq apply`
     return problem ? createConfigIssue(file, path, message) : []
   })

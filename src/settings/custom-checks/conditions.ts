@@ -1,4 +1,4 @@
-import { normalizeSpaces } from '../../base/config/text-decoding.ts'
+import { hasTypographicSyntax, TYPOGRAPHIC_SYNTAX_PROBLEM } from '../../base/config/typography.ts'
 import { parseBooleanWord } from '../../base/text/parse/boolean-word.ts'
 import {
   compileFilterCondition,
@@ -18,7 +18,7 @@ type ParsedCondition = { conditions: string[] } | { problem: string }
 
 /** Splits the `hosts` of a check into hostnames and globs. */
 export function splitHostPatterns(hosts: string): string[] {
-  return normalizeSpaces(hosts)
+  return hosts
     .split(HOST_SEPARATOR)
     .filter((pattern) => pattern !== '')
     .map(stripQuotes)
@@ -29,7 +29,8 @@ export function splitHostPatterns(hosts: string): string[] {
  * every release evaluates. Any one of the resulting conditions must match.
  */
 export function parseWrittenCondition(written: string, type: FieldType): ParsedCondition {
-  const text = normalizeSpaces(written).trim()
+  const text = written.trim()
+  if (hasTypographicSyntax(text)) return { problem: TYPOGRAPHIC_SYNTAX_PROBLEM }
   if (/^[=!]?~\s|^[=!]~/.test(text))
     return { problem: 'uses a regular expression: write a glob, such as swp*' }
   const condition = normalizeOperator(text)
@@ -80,10 +81,10 @@ function normalizeOperator(text: string): string {
   return text
     .replace(/^(≥|=>)(?=\s*-?\d)/, '>=')
     .replace(/^(≤|=<)(?=\s*-?\d)/, '<=')
-    .replace(/^([<>]=?\s*)["'“‘](.*)["'”’]$/, '$1$2')
+    .replace(/^([<>]=?\s*)["'](.*)["']$/, '$1$2')
 }
 
-const stripQuotes = (text: string) => text.replace(/^["'“‘](.+)["'”’]$/s, '$1')
+const stripQuotes = (text: string) => text.replace(/^["'](.+)["']$/s, '$1')
 
 /** `verdict` is undefined if a condition cannot be evaluated. */
 interface ConditionResult {

@@ -1,6 +1,6 @@
 /** The format of a file in checks.d. netqd reads the files (query/checks/custom/loader.ts). */
 
-import { straightenCode } from '../../base/config/text-decoding.ts'
+import { hasTypographicSyntax, TYPOGRAPHIC_SYNTAX_PROBLEM } from '../../base/config/typography.ts'
 import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
 import { findSelectorProblem } from '../../base/text/net/node-selector.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
@@ -41,13 +41,19 @@ export async function loadCheckSchemas(table: Table | undefined) {
     .trim()
     .regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
   const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
-  const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule).transform(straightenCode)
+  const query = z
+    .string(queryRule)
+    .max(MAX_SQL_CHARS, queryRule)
+    .refine((sql) => !hasTypographicSyntax(sql), `\`query\` ${TYPOGRAPHIC_SYNTAX_PROBLEM}`)
   const sqlRule = 'an SQL check must be a map with the keys query and message'
   const sqlCheck = strictMappingSchema(z, { query, message }, sqlRule)
   const hostsRule =
     '`hosts` must be hostnames or glob patterns, such as leaf* or [leaf01, spine0?], without negation, or label selectors such as role=leaf'
   const isHostPattern = (pattern: string) =>
-    pattern.length <= 253 && !findSelectorProblem(pattern) && !/[{}|()$]|^[!^]|^not$/i.test(pattern)
+    pattern.length <= 253 &&
+    !hasTypographicSyntax(pattern) &&
+    !findSelectorProblem(pattern) &&
+    !/[{}|()$]|^[!^]|^not$/i.test(pattern)
   const hosts = z
     .union([z.string(), z.array(z.string())], hostsRule)
     .transform((value) => [value].flat().flatMap(splitHostPatterns))

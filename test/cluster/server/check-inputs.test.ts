@@ -1,10 +1,6 @@
-import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { createChildProcessSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
-import { resolvePaths } from '../../../src/base/platform/paths.ts'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -97,26 +93,10 @@ function write(path: string, text: string): void {
   writeFileSync(path, text)
 }
 
-it('a server names the YAML tag and the proxy variable that it ignores', async () => {
+it('a server names the YAML tag that it refuses, and the proxy variable that it ignores', async () => {
   const { paths } = cluster.getServer('ts01')
-  write(join(paths.checks, 'up.yml'), 'table: link\nmust: {state: up}\nmessage: !unsafe a link is down\n')
-  await waitForOutput('checks', /^Warning: .*up\.yml.*tag !unsafe/m)
+  write(join(paths.checks, 'up.yml'), 'table: link\nmust: {state: up}\nmessage: !secret a link is down\n')
+  await waitForOutput('checks', /^\S*up\.yml, line 3: .*YAML tag/m)
   write(paths.notifierProxyEnvironment, '{"https_proxy":"socks5://127.0.0.1:1"}')
   await waitForOutput('channels', /^Warning: HTTPS_PROXY .* connect directly/m)
-})
-
-it('a node that ignores a YAML tag says so there and on the servers', async () => {
-  const node = resolvePaths(join(cluster.folder, 'node'))
-  write(node.netqConfig, `netq-agent:\n  servers: [${cluster.addresses}]\n  hostname: !unsafe leaf01\n`)
-  onTestFinished(() => createChildProcessSupervisor(node).stop('netq-agent'))
-  const program = join(import.meta.dirname, '../../../dist/netq.cjs')
-  const env = { ...process.env, NETQ_ROOT: node.root, NETQ_DEMO: '' }
-  const { stderr } = await promisify(execFile)(process.execPath, [program, 'config', 'restart', 'agent'], {
-    env,
-  })
-  expect(stderr).toMatch(/^Warning: .*tag !unsafe/)
-  await until('the servers name the node', async () =>
-    /^IGNORED: .* on leaf01\./m.test((await netq('show', 'agents')).err),
-  )
-  expect(readFileSync(node.logs['netq-agent'], 'utf8')).toMatch(/WARNING: .*tag !unsafe/)
 })

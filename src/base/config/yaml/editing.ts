@@ -1,6 +1,6 @@
 import type { Document, Node, ScalarTag } from 'yaml'
 import { yaml } from './library.ts'
-import { hasContent } from './parser.ts'
+import { createYamlNode } from './writer.ts'
 
 /** Writes a scalar as it was spelled. The library would write `010` as `10`, and `1e3` as `1e+3`. */
 const VERBATIM_TAG: ScalarTag = {
@@ -28,7 +28,7 @@ export class YamlEditor {
   set(path: readonly string[], value: unknown): void {
     const { document } = this
     this.expandAliasesOf(document.getIn(path, true))
-    if (value !== undefined) document.setIn(path, this.createNode(value))
+    if (value !== undefined) document.setIn(path, createYamlNode(document, value))
     else if (document.hasIn(path)) document.deleteIn(path)
   }
 
@@ -50,18 +50,6 @@ export class YamlEditor {
     return copy.toString({ lineWidth: 0, nullStr: '' })
   }
 
-  /** Quotes text that the reader would change if it were plain (see quoting.ts). */
-  private createNode(value: unknown): Node {
-    const node = this.document.createNode(value, { aliasDuplicateObjects: false })
-    yaml.visit(node, {
-      Scalar(_, scalar) {
-        if (typeof scalar.value === 'string' && /[^ -~]/.test(scalar.value))
-          scalar.type = yaml.Scalar.QUOTE_DOUBLE
-      },
-    })
-    return node
-  }
-
   /** Replaces the aliases that refer into a node with copies, because the node is about to go. */
   private expandAliasesOf(removed: unknown): void {
     if (!yaml.isNode(removed)) return
@@ -73,4 +61,8 @@ export class YamlEditor {
       return Object.assign(target.clone() as Node, { anchor: undefined })
     })
   }
+}
+
+function hasContent({ contents }: Document.Parsed): boolean {
+  return contents !== null && !(yaml.isScalar(contents) && contents.value === null)
 }

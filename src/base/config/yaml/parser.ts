@@ -1,55 +1,46 @@
-import type { Document, LineCounter, YAMLError } from 'yaml'
-import { succeeds } from '../../attempt.ts'
-import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
-import { findForeignSyntax } from './foreign-syntax.ts'
+import type { Document, LineCounter, ScalarTag, YAMLError } from 'yaml'
+import { normalizeLineEnds } from '../text-decoding.ts'
+import { findHiddenCharacter } from '../typography.ts'
 import { type YamlProblem, yaml } from './library.ts'
-import { quoteAmbiguousText } from './quoting.ts'
+import { listPitfalls, TAG_PROBLEM } from './pitfalls.ts'
 import { omitQuotedInput } from './secret-keys.ts'
 
 export interface YamlSyntax {
-  /** The text that was parsed. It has the lines of the file, with plain spaces and added quotes. */
+  /** The text of the file, with LF line ends. */
   readonly source: string
   readonly document: Document.Parsed
   readonly lines: LineCounter
 }
 
+/** Ansible's mark for text that is not a template. Unlike other tags, it stands for no other value. */
+const UNSAFE_TAG: ScalarTag = { tag: '!unsafe', resolve: (text) => text }
+
 /**
- * Parses the single document of a file.
+ * Parses the single document of a file. A warning of the library is a problem too.
  * @param options `mayQuoteInput`: include the library's own messages, without the input that they repeat
  */
 export function parseYamlSyntax(
   text: string,
   { mayQuoteInput = true } = {},
 ): YamlSyntax & { problems: YamlProblem[] } {
-  const normalized = normalizeLineEnds(text)
-  const isJson = succeeds(() => JSON.parse(normalized))
-  const { source, unquotedAt } = isJson ? { source: normalized } : prepareSource(normalized)
+  // The library does not end a line at a lone CR, so one comment would hide the rest of the file.
+  const source = normalizeLineEnds(text)
   const lines = new yaml.LineCounter()
-  // The library compares each key with all before it, which takes minutes for a large mapping.
-  const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false, uniqueKeys: false })
-  const [document = yaml.parseDocument(source), second] = all.length > 1 ? all.filter(hasContent) : all
-  const syntax = { source, document, lines }
-  const fail = (offset: number, message: string) => ({ ...syntax, problems: [{ offset, message }] })
-  if (source.includes('\0'))
-    return fail(
-      source.indexOf('\0'),
-      'the file has NUL bytes: it is binary or partly UTF-16. Save it as UTF-8',
-    )
-  if (unquotedAt !== undefined)
-    return fail(unquotedAt, 'too many values have curly quotes or need quotes: put them in straight quotes')
-  const foreign = isJson ? undefined : findForeignSyntax(source)
-  if (foreign) return fail(foreign.offset, foreign.message)
-  const errors = [...document.errors, ...listDuplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0])
-  if (errors.length > 0) return { ...syntax, problems: explainErrors(errors, source, mayQuoteInput) }
-  if (second)
-    return fail(second.range[0], 'a second YAML document starts here: remove the `---`, or use two files')
-  return { ...syntax, problems: [] }
-}
-
-function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
-  // Quoted text keeps its characters, because it may be a password.
-  const quotedOrNot = /((?<!\w)(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'))|[^"']+/g
-  return quoteAmbiguousText(text.replace(quotedOrNot, (part, quoted) => quoted ?? normalizeSpaces(part)))
+  const document = yaml.parseDocument(source, {
+    // This schema only finds the empty values. YamlValueReader reads text from a scalar's source.
+    schema: 'core',
+    customTags: [UNSAFE_TAG],
+    resolveKnownTags: false,
+    lineCounter: lines,
+    prettyErrors: false,
+    // The library compares each key with all before it, which takes minutes for a large mapping.
+    uniqueKeys: false,
+  })
+  const errors = [...document.errors, ...document.warnings, ...listDuplicateKeys(document)]
+  errors.sort((a, b) => a.pos[0] - b.pos[0])
+  const problems =
+    errors.length > 0 ? explainErrors(errors, source, mayQuoteInput) : listPitfalls(document, source)
+  return { source, document, lines, problems }
 }
 
 function listDuplicateKeys(document: Document.Parsed): YAMLError[] {
@@ -69,26 +60,36 @@ function listDuplicateKeys(document: Document.Parsed): YAMLError[] {
   return errors
 }
 
-export function hasContent({ contents }: Document.Parsed): boolean {
-  return contents !== null && !(yaml.isScalar(contents) && contents.value === null)
-}
-
 /** Reports one error per line. A tab is reported alone, because it causes errors in other lines. */
 function explainErrors(errors: readonly YAMLError[], source: string, mayQuoteInput: boolean): YamlProblem[] {
   const tab = /^ *\t[ \t]*[^\s#]/m.exec(source)
-  if (tab && !/^\s*[[{]/.test(source) && errors.some(({ code }) => code !== 'DUPLICATE_KEY'))
+  if (
+    tab &&
+    !/^\s*[[{]/.test(source) &&
+    errors.some(({ code }) => code !== 'DUPLICATE_KEY' && code !== 'TAG_RESOLVE_FAILED')
+  )
     return [{ offset: tab.index, message: 'not valid YAML (the line is indented with a tab): use spaces' }]
   const byLine = Map.groupBy(errors, ({ pos }) => source.lastIndexOf('\n', pos[0] - 1) + 1)
   return [...byLine].map(([lineStart, [error]]) => {
-    const advice = suggestFix(error!, source.slice(lineStart).split('\n', 1)[0]!)
-    const detail = mayQuoteInput ? ` (${omitQuotedInput(error!.message)})` : ''
-    return { offset: error!.pos[0], message: `not valid YAML${detail}: ${advice}` }
+    const line = source.slice(lineStart).split('\n', 1)[0]!
+    return { offset: error!.pos[0], message: explainError(error!, line, mayQuoteInput) }
   })
+}
+
+function explainError(error: YAMLError, line: string, mayQuoteInput: boolean): string {
+  if (error.code === 'TAG_RESOLVE_FAILED') return TAG_PROBLEM
+  if (error.code === 'MULTIPLE_DOCS')
+    return 'a second YAML document starts here: remove the `---`, or use two files'
+  const detail = mayQuoteInput ? ` (${omitQuotedInput(error.message)})` : ''
+  return `not valid YAML${detail}: ${suggestFix(error, line)}`
 }
 
 function suggestFix({ code }: YAMLError, line: string): string {
   if (code === 'DUPLICATE_KEY') return 'this key is already set above; merge the two, or remove one'
   if (code === 'BAD_DQ_ESCAPE') return 'put text with a backslash in single quotes'
+  if (findHiddenCharacter(line) !== undefined) return 'use only plain spaces'
+  if (/^(<{7}|>{7})/.test(line)) return 'resolve the merge conflict, and remove its markers'
+  if (line.startsWith('```')) return 'remove this Markdown code fence, and the other one'
   if (/^[\s-]*[\w-]+:[^\s:]/.test(line)) return 'put a space after the colon'
   if (/^\s*[\w-]+\s*=/.test(line)) return 'write `key: value`, not `key = value`'
   if (/^\s*(\/\/|;)/.test(line)) return 'start a comment with #'

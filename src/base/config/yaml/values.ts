@@ -3,7 +3,6 @@ import type { z } from 'zod'
 import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { isMisspelledAnchor } from './secret-keys.ts'
-import { describeIgnoredTag, splitLeadingTag } from './tags.ts'
 
 type Schema = z.core.$ZodType
 type Definition = z.core.$ZodTypes['_zod']['def']
@@ -18,40 +17,16 @@ const MERGE_KEY = '<<'
  */
 export class YamlValueReader {
   readonly problems: YamlProblem[] = []
-  readonly warnings: YamlProblem[] = []
   private readonly document: Document.Parsed
-  private readonly dropsTagsFromInvalidText: boolean
   private aliasTargets: ReadonlyMap<Alias, Node> | undefined
   private expandedChars = 0
 
-  /**
-   * @param options `dropsTagsFromInvalidText`: read `!word value` as a tag and its value if the schema
-   *   rejects it as text
-   */
-  constructor(document: Document.Parsed, { dropsTagsFromInvalidText = false } = {}) {
+  constructor(document: Document.Parsed) {
     this.document = document
-    this.dropsTagsFromInvalidText = dropsTagsFromInvalidText
   }
 
   read(written: unknown, schema: Schema | undefined): unknown {
     const node = this.resolve(written)
-    const value = this.readNode(node, schema)
-    if (!this.dropsTagsFromInvalidText || !schema) return value
-    const items = yaml.isSeq(node) ? node.items : [node]
-    const tagged = items.map(splitLeadingTag)
-    if (!tagged.some(Boolean) || isValid(schema, value)) return value
-    const untagged = items.map((item, i) => tagged[i]?.value ?? item)
-    const retry = new YamlValueReader(this.document)
-    const retried = retry.read(
-      yaml.isSeq(node) ? Object.assign(new yaml.YAMLSeq(), { items: untagged }) : untagged[0],
-      schema,
-    )
-    if (retry.problems.length > 0 || !isValid(schema, retried)) return value
-    for (const item of tagged) if (item) this.warnings.push(describeIgnoredTag(item.tag, item.offset))
-    return retried
-  }
-
-  private readNode(node: unknown, schema: Schema | undefined): unknown {
     const accepted = listAlternatives(schema)
     if (yaml.isScalar(node)) return this.readScalar(node, accepted)
     if (yaml.isMap(node)) return this.readMapping(node, accepted)
@@ -141,11 +116,10 @@ export class YamlValueReader {
     return typeof value === 'number' && String(value) !== text ? text : value
   }
 
-  private readMissingText(node: Scalar): string | null {
-    const { source, anchor, comment } = node
+  private readMissingText(node: Scalar): null {
+    const { source, comment } = node
     if (source)
       return this.report(node, `${source} means no value: remove the key, or write '${source}' for text`)
-    if (anchor) return `&${anchor}`
     if (!/^[^\s#]/.test(comment ?? '')) return null
     return this.report(node, 'the value is empty, because # starts a comment: put the value in quotes')
   }
@@ -155,8 +129,6 @@ export class YamlValueReader {
     return null
   }
 }
-
-const isValid = (schema: Schema, value: unknown) => (schema as z.ZodType).safeParse(value).success
 
 /** In double quotes, `\b` is a backspace to YAML, but its author means a word boundary. */
 function toSourceText({ value, source }: Scalar): string {

@@ -16,17 +16,8 @@ const UNRESOLVED_FORMS = [
   },
 ]
 
-/** netq's YAML reader takes an unknown tag for text: `!Ref MailPassword`. */
-const TAGGED_TEXT_PATTERN = /^![A-Za-z][\w./-]* +\S/
-const TAG_PROBLEM = 'has a YAML tag, which netq does not resolve. Give the secret itself'
-
-/**
- * Returns the rest of a sentence about a value that is plainly not the secret itself. It does not quote it.
- * @param hasTag the YAML reader has removed a tag before the value
- */
-export function describeUnresolvedSecret(secret: string, hasTag = false): string | undefined {
-  const problem =
-    UNRESOLVED_FORMS.find(({ pattern }) => pattern.test(secret))?.problem ??
-    (hasTag || TAGGED_TEXT_PATTERN.test(secret) ? TAG_PROBLEM : undefined)
+/** Returns the rest of a sentence about a value that is plainly not the secret itself. It does not quote it. */
+export function describeUnresolvedSecret(secret: string): string | undefined {
+  const problem = UNRESOLVED_FORMS.find(({ pattern }) => pattern.test(secret))?.problem
   return problem && `${problem}. If it is the real secret, put it in a file, and give \${file:PATH}`
 }

@@ -1,5 +1,6 @@
 import { basename } from 'node:path'
-import { readUserTextIfExists, straightenCode } from '../../../base/config/text-decoding.ts'
+import { readUserTextIfExists } from '../../../base/config/text-decoding.ts'
+import { yaml } from '../../../base/config/yaml/library.ts'
 import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../base/config/yaml-files.ts'
 import {
   ConfigError,
@@ -30,15 +31,15 @@ const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dash
 export class CustomCheckLoader {
   private readonly directory: string
   private cache: { readonly key: string; readonly load: Promise<CustomCheck[]> } | undefined
-  private ignored: ConfigIssue[] = []
+  private doubts: ConfigIssue[] = []
 
   constructor(directory: string) {
     this.directory = directory
   }
 
-  /** The ignored YAML tags of the last load, and what can never match, one line each. */
+  /** What can never match in the last load, one line each. */
   get warnings(): string[] {
-    return this.ignored.map(formatIssue)
+    return this.doubts.map(formatIssue)
   }
 
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
@@ -47,8 +48,8 @@ export class CustomCheckLoader {
     const texts = files.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
     const key = JSON.stringify([files, texts])
     if (this.cache?.key !== key) {
-      this.ignored = []
-      this.cache = { key, load: parseChecks(this.directory, files, texts, this.ignored) }
+      this.doubts = []
+      this.cache = { key, load: parseChecks(this.directory, files, texts, this.doubts) }
     }
     return this.cache.load
   }
@@ -79,7 +80,6 @@ async function parseChecks(
 async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): Promise<CustomCheck> {
   const name = basename(path).replace(YAML_EXTENSION_PATTERN, '')
   const untyped = await parseYamlFile(path, text)
-  warnings.push(...untyped.warnings)
   const isQuery = Object.hasOwn(untyped.value, 'query')
   const { sqlCheck, tableCheck } = await loadCheckSchemas(findTable(String(untyped.value.table)))
   const schema = isQuery ? sqlCheck : tableCheck
@@ -88,6 +88,7 @@ async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): 
   const errors = [
     ...(SETTING_NAME_PATTERN.test(name) ? [] : [{ path, message: NAME_RULE }]),
     ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
+    ...validateMessage(file),
     // Validate further even after a schema error, to report all errors at once.
     ...(isQuery ? await validateSql(file) : validateTable(file)),
   ]
@@ -126,16 +127,22 @@ function findImpossibleParts(check: CustomTableCheck, file: ParsedYamlFile): Con
   ]
 }
 
+/** Finds `message: fan #2 failed`, of which YAML reads only `fan`. A longer number is likely a ticket's. */
+function validateMessage(file: ParsedYamlFile): ConfigIssue[] {
+  const node = file.document.get('message', true)
+  if (!yaml.isScalar(node) || node.type !== 'PLAIN' || !/^\d\d?\b/.test(node.comment ?? '')) return []
+  return [
+    createConfigIssue(file, ['message'], '# starts a comment, which cuts the message off: put it in quotes'),
+  ]
+}
+
 /** Parses the query without running it. */
 async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   const { query: sql } = file.value
   if (typeof sql !== 'string' || sql.length > MAX_SQL_CHARS) return []
   const { listSelectedColumns } = await import('../../sql/engine.ts')
   try {
-    if (
-      listSelectedColumns({ sql: straightenCode(sql), views: customCheckFieldsByView }).includes('hostname')
-    )
-      return []
+    if (listSelectedColumns({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
     const message = 'the query must select a `hostname` column that names the failing host'
     return [createConfigIssue(file, ['query'], message)]
   } catch (error) {

@@ -64,7 +64,7 @@ export async function parseJsonLinks(path: string, text: string): Promise<Parsed
       ? file.readAs(loaderSchema)
       : file.readAs(z.object({ content: loaderSchema })).content,
   )
-  const result: ParsedLinks = { links: [], issues: [], warnings: [...file.warnings], skippedPorts: 0 }
+  const result: ParsedLinks = { links: [], issues: [], warnings: [], skippedPorts: 0 }
   for (const issue of parsed.error?.issues ?? [])
     result.issues.push(...toConfigIssues({ ...issue, path: [...keyPath, ...issue.path] }, file))
   for (const [i, [local, remote]] of (parsed.data?.links ?? []).entries()) {

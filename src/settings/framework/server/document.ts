@@ -1,7 +1,7 @@
 /** The format of the configuration file. */
 
 import { z } from 'zod'
-import { loadYaml, yaml } from '../../../base/config/yaml/library.ts'
+import { formatYaml } from '../../../base/config/yaml/writer.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { isJsonObject } from '../../../base/text/parse/json.ts'
 import type { FormSchema } from '../configuration.ts'
@@ -70,9 +70,7 @@ const HEADER = `# The configuration of netq. To apply it, run: netq apply <file>
 `
 
 export async function formatDocument(document: Fields): Promise<string> {
-  await loadYaml()
-  // Version 1.1 quotes `on` and `off`, which Ansible would read as booleans.
-  return HEADER + yaml.stringify(document, { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false })
+  return HEADER + (await formatYaml(document))
 }
 
 /** Marks the secrets as `writeOnly`, so that a form hides them. */

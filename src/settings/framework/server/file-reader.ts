@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { listTaggedTexts } from '../../../base/config/yaml/tags.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -35,12 +34,11 @@ const SOPS_ADVICE = 'the file is encrypted with SOPS. Decrypt it first: sops -d 
 export class ConfigurationReader {
   /** The references that the caller did not resolve, and for which the stored secret is kept. */
   readonly keptReferences = new Set<string>()
+  readonly warnings: string[] = []
   private readonly file: ParsedYamlFile
   private readonly request: ApplyRequest
   private readonly secrets: ReadonlyMap<string, string>
-  private readonly taggedTexts: ReadonlySet<string>
   private readonly issues: ConfigIssue[] = []
-  private readonly doubts: string[] = []
   /** By section and name. */
   private readonly listed = new Map<string, { readonly path: PropertyKey[]; hasSecrets: boolean }>()
   /** The objects that got the value of each reference. */
@@ -52,7 +50,6 @@ export class ConfigurationReader {
     this.file = file
     this.request = request
     this.secrets = new Map(request.secrets)
-    this.taggedTexts = listTaggedTexts(file.document)
   }
 
   /** Throws ConfigError unless the request has a document with known sections. */
@@ -70,10 +67,6 @@ export class ConfigurationReader {
     if (!SECTIONS.some(({ key }) => key in file.value))
       throw new ConfigError([{ path, message: 'it has no section. For an example, run: netq export' }])
     return new ConfigurationReader(file, request)
-  }
-
-  get warnings(): string[] {
-    return [...this.file.warnings.map(formatIssue), ...this.doubts]
   }
 
   /** Lists all that the caller has read, even if no object got it. */
@@ -173,14 +166,14 @@ export class ConfigurationReader {
   }
 
   private warn(section: Section, name: string, key: string, doubt: string): void {
-    if (this.doubts.length >= MAX_REPORTED_ISSUES) return
+    if (this.warnings.length >= MAX_REPORTED_ISSUES) return
     const message = `${section.key} ${truncatePrintable(name)}: ${doubt}`
     const issue = createConfigIssue(this.file, [...this.locate(section, name), key], message)
-    this.doubts.push(`Warning: ${this.request.text === undefined ? message : formatIssue(issue)}`)
+    this.warnings.push(`Warning: ${this.request.text === undefined ? message : formatIssue(issue)}`)
   }
 
   private checkSecret(section: Section, name: string, key: string, secret: string): string {
-    const problem = describeUnresolvedSecret(secret, this.taggedTexts.has(secret))
+    const problem = describeUnresolvedSecret(secret)
     const subject = key ? `\`${key}\`` : 'its value'
     if (problem) this.report(section, name, `${subject} ${problem}`, key || undefined, key ? [key] : [])
     return secret

@@ -22,7 +22,7 @@ import {
 
 export interface IntentFile {
   readonly rules: readonly IntentRule[]
-  /** The YAML tags that were ignored and the ports that may be misread, one line each. */
+  /** The ports that may be misread, one line each. */
   readonly warnings: readonly string[]
 }
 
@@ -57,7 +57,7 @@ export async function parseIntentFile(path: string, text: string): Promise<Inten
   const doubts = Object.entries(file.value.rules as object).flatMap(([name, rule]) =>
     listPortDoubts(rule).map((doubt) => createConfigIssue(file, ['rules', name, 'port'], doubt)),
   )
-  return { rules, warnings: [...file.warnings, ...doubts.slice(0, MAX_REPORTED_ISSUES)].map(formatIssue) }
+  return { rules, warnings: doubts.slice(0, MAX_REPORTED_ISSUES).map(formatIssue) }
 }
 
 /** Warns of the valid ports of a written rule that other tools would read differently. */

@@ -78,14 +78,15 @@ describe('NotifierSettingsSync', () => {
       await sync(0)
       write(0, toMail(password))
       await sync(0)
-      expect(servers[0]!.keeper.errors).toEqual([expect.stringMatching(/line 8: `password` .*file:PATH/)])
+      const error = password.startsWith('!') ? /line 8: .*YAML tag/ : /line 8: `password` .*file:PATH/
+      expect(servers[0]!.keeper.errors).toEqual([expect.stringMatching(error)])
       expect(await readChannels()).toMatchObject([{ password: 'sesame' }])
     },
   )
 
   test.each([
     ['$MAIL', '$MAIL'],
-    ['!secret mail', 'mail'],
+    ["'!Ref mail'", '!Ref mail'],
   ])('keeps the password %s that 0.5.0 stored, through edits and a lost store', async (written, password) => {
     const { sections } = await parseNotifierSections(toMail(written), 'netq.yml')
     await (await open()).publish(0, serializeSections(sections))

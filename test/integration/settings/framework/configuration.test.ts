@@ -206,13 +206,10 @@ it.each([
   ['labels: {}\nsops: {version: 3.9.0}', 'line 2: the file is encrypted with SOPS'],
   ['intent: {a: {from: x, reach: "db01:5432"}}', 'Remove the port, and give the rule `port: 5432`'],
   ['intent:\n  rules:\n    a: {from: x, reach: y}', 'put the rules directly below `intent:`'],
-  ['```yaml\nlabels: {}\n```', 'line 1: this is a Markdown code fence'],
+  ['```yaml\nlabels: {}\n```', /line 1: .*remove this Markdown code fence/],
   ['{\n  // none\n  "labels": {}\n}', 'line 2: JSON has no comments'],
   ['{"a": "x //y",\n "labels": {}, /* none */ }', 'line 2: JSON has no comments'],
-  [
-    'labels:\n<<<<<<< HEAD\n  a: {b: c}\n=======\n>>>>>>> main',
-    'line 2: this is the marker of a merge conflict',
-  ],
+  ['labels:\n<<<<<<< HEAD\n  a: {b: c}\n=======\n>>>>>>> main', /line 2: .*resolve the merge conflict/],
   ['labels: &all {a: *all}', 'an alias that contains itself'],
 ])('refuses %j', async (text, problem) => {
   await expect(plan({ text })).rejects.toThrow(problem)
@@ -393,19 +390,29 @@ describe('the difference', () => {
     expect(JSON.stringify(result)).not.toContain('sesame')
   })
 
-  it.each([
-    ...['$sesame', '"{{ sesame }}"', '$(cat sesame)', '"%sesame%"', `a\${sesame}`, `\${sesame}`],
-    ...['!secret sesame', '!vault |\n      sesame', '!Ref sesame', '!env_var "sesame"'],
-  ])('refuses the secret %s, without repeating it', async (secret) => {
-    const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
-    const { message } = await plan({ text }).catch((error) => error)
-    expect(message).toMatch(/^f.yml, line 4: credentials new: `community` .* give \$\{file:PATH\}$/)
-    expect(message).not.toContain('sesame')
-  })
+  it.each(['$sesame', '"{{ sesame }}"', '$(cat sesame)', '"%sesame%"', `a\${sesame}`, `\${sesame}`])(
+    'refuses the secret %s, without repeating it',
+    async (secret) => {
+      const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
+      const { message } = await plan({ text }).catch((error) => error)
+      expect(message).toMatch(/^f.yml, line 4: credentials new: `community` .* give \$\{file:PATH\}$/)
+      expect(message).not.toContain('sesame')
+    },
+  )
+
+  it.each(['!secret sesame', '!vault |\n      sesame', '!Ref sesame', '!env_var "sesame"', '!sesame'])(
+    'refuses the tag in the secret %s, without repeating it',
+    async (secret) => {
+      const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
+      const { message } = await plan({ text }).catch((error) => error)
+      expect(message).toMatch(/^f.yml, line 4: an unquoted ! starts a YAML tag/)
+      expect(message).not.toContain('sesame')
+    },
+  )
 
   it('refuses a tag behind an alias, and a variable in a form', async () => {
     const text = 'x-a: &a !secret mail\ncredentials: {new: {type: snmp-v2c, community: *a}}'
-    await expect(plan({ text })).rejects.toThrow('`community` has a YAML tag')
+    await expect(plan({ text })).rejects.toThrow('line 1: an unquoted ! starts a YAML tag')
     const value = { type: 'snmp-v2c', community: '$NAME' }
     await expect(plan({ do: 'add', what: 'credentials', name: 'new', value })).rejects.toMatchObject({
       issues: [{ field: 'community' }],

@@ -40,7 +40,6 @@ async function readIssues(): Promise<readonly string[]> {
 
 /** Defaults of the sections other than the agent's. */
 const others = {
-  warnings: [],
   stats: { retentionDays: 30 },
   backup: { intervalMs: 300_000, on: 'all', keep: undefined, maxAgeMs: undefined },
   userCommands: [],

@@ -5,9 +5,11 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { parse as parseStandardYaml } from 'yaml'
 import { readNetqConfig } from '../../../../src/base/config/netq-yml.ts'
 import { writeAgentServers, writeAgentStatsEnabled } from '../../../../src/base/config/netq-yml-edit.ts'
+import { formatYaml } from '../../../../src/base/config/yaml/writer.ts'
 import { parseYamlFile } from '../../../../src/base/config/yaml-validation.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseNotifierSections, replaceNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { parseStoredSettings, serializeSections } from '../../../../src/notifier/store/settings-sync.ts'
 
 let paths: InstallPaths
 beforeEach(() => {
@@ -28,12 +30,9 @@ describe('netq.yml', () => {
     ['vrf: 010', { vrf: '010' }],
     ['vrf: no', { vrf: 'no' }],
     ['vrf: 1.10', { vrf: '1.10' }],
-    ['vrf: “mgmt”', { vrf: 'mgmt' }],
-    ['vrf: ‘mgmt’ # ours', { vrf: 'mgmt' }],
-    ['vrf: "mgmt”', { vrf: 'mgmt' }],
+    ['vrf: !!str 010', { vrf: '010' }],
+    ['hostname: !unsafe leaf01', { hostname: 'leaf01' }],
     ['vrf: &unused mgmt', { vrf: 'mgmt' }],
-    ["vrf: !!python/unicode 'mgmt'", { vrf: 'mgmt' }],
-    ['vrf:\u00a0mgmt\u200b', { vrf: 'mgmt' }],
     ['hostname: 1e3', { hostname: '1e3' }],
     ['port: "6380"', { port: 6380 }],
     ['rows_per_table: 200,000', { rowsPerTable: 200_000 }],
@@ -45,9 +44,8 @@ describe('netq.yml', () => {
     ['servers:\n  - 10.0.0.5, 10.0.0.6, 10.0.0.7', { servers: THREE }],
     ['servers: 10.0.0.5', { servers: ['10.0.0.5'] }],
     ['servers: 10.0.0.5, 10.0.0.6,10.0.0.7', { servers: THREE }],
-    ['servers: [“10.0.0.5”, “10.0.0.6”, ‘10.0.0.7’]', { servers: THREE }],
-    ['servers: [fd00::, fd00::6, 2001:db8::7]', { servers: ['fd00::', 'fd00::6', '2001:db8::7'] }],
-    ['servers:\n  - fd00::', { servers: ['fd00::'] }],
+    ["servers: ['fd00::', fd00::6, 2001:db8::7]", { servers: ['fd00::', 'fd00::6', '2001:db8::7'] }],
+    ["servers:\n  - 'fd00::'", { servers: ['fd00::'] }],
     ['<<: {port: 2000, vrf: a}\n  vrf: b', { port: 2000, vrf: 'b' }],
   ])('reads %j, also after an edit', async (line, expected) => {
     expect((await load(`netq-agent:\n  ${line}\n`)).agent).toMatchObject(expected)
@@ -55,37 +53,29 @@ describe('netq.yml', () => {
     expect(await readAgent()).toMatchObject({ ...expected, stats: true })
   })
 
-  it.each<[string, string, object]>([
-    ['netq-agent:\n  hostname: !unsafe leaf01', '2: the tag !unsafe', { hostname: 'leaf01' }],
-    ['netq-agent:\n  vrf: !secret mgmt', '2: the tag !secret', { vrf: 'mgmt' }],
-    ['netq-agent:\n  vrf: !mine "mgmt" # ours', '2: the tag !mine', { vrf: 'mgmt' }],
-    ["netq-agent:\n  vrf: ! 'mgmt'", '2: the tag ! ', { vrf: 'mgmt' }],
-    ['netq-agent:\n  vrf: !!mine mgmt', '2: the tag !!mine', { vrf: 'mgmt' }],
-    ['netq-agent:\n  vrf: !mine |-\n    mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
-    ['netq-agent:\n  vrf: !mine\n    mgmt', '3: the tag !mine', { vrf: 'mgmt' }],
-    ['netq-agent: {vrf: !mine mgmt, port: 2000}', '1: the tag !mine', { vrf: 'mgmt', port: 2000 }],
-    ['netq-agent: !mine {vrf: mgmt}', '1: the tag !mine', { vrf: 'mgmt' }],
-    ['netq-agent: !mine\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
-    ['netq-agent:\n  !mine vrf: mgmt\n  port: 2000', '2: the tag !mine', { vrf: 'mgmt', port: 2000 }],
-    ['netq-agent:\n  servers: !_1 [10.0.0.5,\n    10.0.0.6, 10.0.0.7]', '2: the tag !_1', { servers: THREE }],
-    ['--- !mine\nnetq-agent:\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
-    ['netq-agent:\n  servers: !mine [10.0.0.5]', '2: the tag !mine', { servers: ['10.0.0.5'] }],
-    ['netq-agent:\n  servers: [10.0.0.5, !mine 10.0.0.6, 10.0.0.7]', '2: the tag !mine', { servers: THREE }],
-    ['netq-agent:\n  servers: !mine\n  - 10.0.0.5', '3: the tag !mine', { servers: ['10.0.0.5'] }],
-  ])('ignores the tag in %j with a warning, also after an edit', async (content, warning, expected) => {
-    const { agent, warnings } = await load(`${content}\n`)
-    expect(agent).toMatchObject(expected)
-    expect(warnings).toEqual([expect.stringContaining(`${paths.netqConfig}, line ${warning}`)])
-    await writeAgentStatsEnabled(paths, true)
-    expect(await readAgent()).toMatchObject({ ...expected, stats: true })
+  it.each([
+    ...['vrf: !secret mgmt', 'vrf: !mine "mgmt"', "vrf: ! 'mgmt'", 'vrf: !!mine mgmt', 'vrf: !mine'],
+    ...[
+      "vrf: !!python/unicode 'mgmt'",
+      'vrf: !!binary bWdtdA==',
+      'vrf: !mine |-\n    mgmt',
+      '!mine vrf: mgmt',
+    ],
+    ...['labels: !mine {a: b}', 'labels: ! {a: b}', 'servers: ! [10.0.0.5]', 'servers: [!mine 10.0.0.5]'],
+  ])('refuses the tag in %j, and does not edit the file', async (line) => {
+    const content = `netq-agent:\n  ${line}\n`
+    const error = /^\S+netq\.yml, line 2: an unquoted ! starts a YAML tag.* real value$/
+    await expect(load(content)).rejects.toThrow(error)
+    await expect(writeAgentStatsEnabled(paths, true)).rejects.toThrow(error)
+    expect(readFileSync(paths.netqConfig, 'utf8')).toBe(content)
   })
 
   const text = '# Zürich\nnetq-agent:\n  vrf: mgmt\n  port: 2000\n'
   it.each([
     ['UTF-16', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
-    ['Latin-1 and CR', Buffer.from(text.replaceAll('\n', '\r'), 'latin1')],
-    ['no-break spaces', text.replaceAll(' ', '\u00a0')],
-    ['empty documents around it', `---\n# ours\n---\n${text}---\n`],
+    ['a UTF-8 byte order mark', `\ufeff${text}`],
+    ['CR', text.replaceAll('\n', '\r')],
+    ['document markers', `# ours\n---\n${text}...\n`],
     ['tabs in JSON', JSON.stringify({ 'netq-agent': { vrf: 'mgmt', port: '2000' } }, null, '\t')],
   ])('reads a file with %s', async (_, content) => {
     expect((await load(content)).agent).toMatchObject({ vrf: 'mgmt', port: 2000 })
@@ -96,17 +86,23 @@ describe('netq.yml', () => {
     ['netq-agent:\n  vrf: #mgmt\n', /line 2: .*# starts a comment/],
     ['netq-agent:\n  vrf: null\n', /line 2: null means no value/],
     ['netq-agent:\n  port:2000\n', /line 2: put a space after the colon/],
-    [
-      'user-commands: !include more.yml\n',
-      /line 1: .*must be a list.*\n.*line 1: the tag !include is ignored/,
-    ],
-    ['netq-agent:\n  port: !mine many\n', /line 2: `port` must be an integer/],
+    ['user-commands: !include more.yml\n', /line 1: an unquoted ! starts a YAML tag/],
+    ['netq-agent:\n  vrf: “mgmt”\n', /line 2: curly quotes do not quote a value.*U\+201C/],
+    ['netq-agent:\n  vrf: "mgmt”\n', /line \d: not valid YAML \(Missing closing "quote\)/],
+    ['netq-agent:\n  vrf:\u00a0mgmt\n', /line 2: .*no-break space.*U\+00A0/],
+    ['netq-agent:\n\u00a0\u00a0vrf: mgmt\n', /line 2: .*no-break space.*U\+00A0/],
+    ['netq-agent: {}\n\ufeffnetq-stats: {}\n', /line 2: .*invisible.*U\+FEFF/],
+    ['netq-agent:\n  servers: [fd00::, fd00::6, fd00::7]\n', /line 2: a colon at the end.*quotes/],
+    ['{"netq-agent": {"labels": {\n// ours\n"a": "b"}}}\n', /line 2: JSON has no comments/],
+    ['netq-agent:\n<<<<<<< HEAD\n  port: 2000\n', /line 2: .*merge conflict/],
+    ['```yaml\nnetq-agent: {}\n```\n', /line 1: .*code fence/],
+    [Buffer.from('netq-agent:\n  vrf: grün\n', 'latin1'), /line 2: .*save the file as UTF-8/],
     ['netq-agent:\n  vrf: "mgmt\u200b"\n', /line 2: .*invisible space \(U\+200B\)/],
     ['netq-agent:\n  vrf: &ours a\n  hostname: *our\n', /line 3: no anchor &our/],
     ['netq-agent: {}\nnetq-agent: {}\n', /line 2: .*already set above/],
     ['netq-agent: {}\n---\nnetq-stats: {}\n', /line 2: a second YAML document/],
     ['netq-agent: &a\n  <<: *a\n', /an alias that contains itself/],
-    ['netq-agent:\nv\0r\0f\0', /line 2: .*NUL bytes/],
+    ['netq-agent:\nv\0r\0f\0', /line 2: this is not UTF-8 text/],
   ])('rejects %j with the cause', (content, error) => expect(load(content)).rejects.toThrow(error))
 
   it.each(['config.d/a.yaml', 'config.d/A.YML', 'netq.yaml'])('reads %s', async (name) => {
@@ -130,28 +126,40 @@ describe('netq.yml', () => {
   })
 })
 
+const toUserCommand = (written: string) =>
+  `user-commands:\n- service: misc\n  commands:\n  - period: 60\n    key: 010\n    command: ${written}\n`
+
+it.each([
+  ['! grep -q down /run/x', 'single quotes'],
+  ['!grep -q down /run/x', 'single quotes'],
+  ['! [ -e /run/x ]', 'single quotes'],
+  ['[ ! -e /run/x ]', 'single quotes'],
+  ['[ ! "$(pidof bgpd)" ]', 'single quotes'],
+  ['[ "$(cut -d, -f1 /run/x)" = up ]', 'single quotes'],
+  ['[ $(cut -d, -f1 /run/x) = up ]', 'a comma makes this shell test a list'],
+  ['[ -e /run/x ] && [ -e /run/y ]', 'single quotes'],
+  ['grep -q state: /run/x', 'single quotes'],
+  ['grep -q “a b” /run/x', 'retype it with straight quotes'],
+  ['["grep -q\u00a0a /run/x"]', 'retype it with straight quotes and plain spaces'],
+])('refuses the user command %j', async (written, advice) => {
+  await expect(load(toUserCommand(written))).rejects.toThrow(new RegExp(`line 6: .*${advice}`))
+})
+
 it.each<[string, string?]>([
+  ["'! grep -q down /run/x'", '! grep -q down /run/x'],
+  ['[ /run/a -nt /run/b ]'],
+  ['[grep, "“a”", /run/x]', "'grep' '“a”' '/run/x'"],
   ['[ -e /run/x ]'],
-  ['[ ! -e /run/x ]'],
-  ['[ "$(cut -d, -f1 /run/x)" = up ]'],
   ['[ $(wc -l < /run/x) -gt 3 ]'],
-  ['[ -e /run/x ] && [ -e /run/y ]'],
-  ['! grep -q down /run/x'],
-  ['grep -q state: /run/x'],
   ['true'],
   ['!unsafe echo {{x}}', 'echo {{x}}'],
-  ['!grep -q down /run/x'],
-  ['grep -q “a b” /run/x', 'grep -q "a b" /run/x'],
   ["grep -q '“' /run/x"],
   ['[ ls -lt /tmp ]', 'ls -lt /tmp'],
   ['[ sleep, 010 ]', "'sleep' '010'"],
   ['>-\n      ! test -e\n      *.x', '! test -e *.x'],
   ['|2\n      a: b: c', 'a: b: c\n'],
 ])('reads the user command %j', async (written, command = written) => {
-  const head = 'user-commands:\n- service: misc\n  commands:\n  - period: 60\n    key: 010\n'
-  expect((await load(`${head}    command: ${written}\n`)).userCommands).toMatchObject([
-    { key: '010', command },
-  ])
+  expect((await load(toUserCommand(written))).userCommands).toMatchObject([{ key: '010', command }])
   await writeAgentStatsEnabled(paths, true)
   expect((await readNetqConfig(paths)).userCommands).toMatchObject([{ key: '010', command }])
 })
@@ -168,26 +176,32 @@ describe("the notifier's sections", () => {
   password: ${password}
 notifier-filters:
 - name: 1.10
-  rule: {hostname: "\\bleaf", ifname: swp5[12]}
+  rule: {hostname: "\\bleaf", ifname: 'swp5[12]'}
   output: no
   terminate_on_match: off
 `
-  const passwords = [
-    '0x1F',
-    '1e3',
-    '12345678901234567890',
-    '!abc',
-    '!!abc',
-    '&abc',
-    '*abc',
-    '@abc',
-    '%a',
-    '>a',
+  const needQuotes = [
+    ...['!sesame', '!!sesame', '! sesame', '!secret sesame', '!a!sesame', '!<sesame>', '!sesame!', '&sesame'],
+    ...['*sesame', '@sesame', '%sesame', '`sesame', '>sesame', '> sesame', '|sesame', '>5', '[a]sesame'],
+    ...['a: sesame', 'sesame:', '“sesame”', 'a\u00a0sesame', 'sesame\u200b'],
   ]
-  it.each([...passwords, 'a#b', 'a: b: c', '00:11:22:33:44:55', '[a]b', 'True'])(
+  it.each(needQuotes)('refuses the unquoted password %j, without repeating it', async (password) => {
+    const { message } = await parseNotifierSections(mail(password), 'netq.yml').catch((error) => error)
+    expect(message).toMatch(/^netq\.yml, line 9: .*quote/)
+    expect(message).not.toContain('sesame')
+  })
+
+  it.each(needQuotes)('opens the stored password %j', async (password) => {
+    const { sections } = await parseNotifierSections(mail(`'${password}'`), 'netq.yml')
+    const { integrations } = await parseStoredSettings(serializeSections(sections))
+    expect(integrations).toMatchObject([{ password }])
+  })
+
+  const plain = ['0x1F', '1e3', '12345678901234567890', 'a#b', '00:11:22:33:44:55', 'True', 'a“b', '//a']
+  it.each([...plain.map((text) => [text, text]), ...needQuotes.map((text) => [`'${text}'`, text])])(
     'stores the password %s in a form that any YAML parser reads',
-    async (password) => {
-      const { sections } = await parseNotifierSections(mail(password), 'netq.yml')
+    async (written, password) => {
+      const { sections } = await parseNotifierSections(mail(written), 'netq.yml')
       expect(sections).toMatchObject({
         'notifier-integrations': [
           {
@@ -209,17 +223,18 @@ notifier-filters:
         ],
       })
       expect(parseStandardYaml(await replaceNotifierSections('', sections))).toEqual(sections)
-      const edited = await replaceNotifierSections(mail(password), { ...sections, 'netq-notifier': {} })
+      const edited = await replaceNotifierSections(mail(written), { ...sections, 'netq-notifier': {} })
       expect((await parseNotifierSections(edited, 'netq.yml')).sections).toMatchObject(sections)
     },
   )
 
-  it.each(['“a”', 'a\u00a0b', 'a #1', '[ -e x ]', 'null', "it's \u00a0 '", 'a\\b', 'a::'])(
+  it.each(['“a”', 'a\u00a0b', 'a #1', '[ -e x ]', 'null', "it's \u00a0 '", 'a\\b', 'a::', 'a // b'])(
     'writes %j so that it reads back',
     async (name) => {
       const sections = { 'notifier-filters': [{ name }] }
-      const written = await replaceNotifierSections('', sections)
-      expect((await parseNotifierSections(written, 'netq.yml')).sections).toEqual(sections)
+      const edits = ['', '{"netq-agent": {}}'].map((text) => replaceNotifierSections(text, sections))
+      for (const written of await Promise.all([...edits, formatYaml(sections)]))
+        expect((await parseNotifierSections(written, 'netq.yml')).sections).toEqual(sections)
     },
   )
 })
@@ -288,11 +303,6 @@ it.each([
   const text = `notifier-filters:\n- name: a\n  rule:\n    message: ${written}\n  output: [ALL]\n`
   const { sections } = await parseNotifierSections(text, 'netq.yml')
   expect(sections).toMatchObject({ 'notifier-filters': [{ rule: { message } }] })
-})
-
-it.each(['[ /run/a -nt /run/b ]', '[ ! "$(pidof bgpd)" ]'])('reads the shell test %s', async (command) => {
-  const text = `user-commands:\n- service: a\n  commands:\n  - period: 60\n    key: b\n    command: ${command}\n`
-  expect((await load(text)).userCommands).toMatchObject([{ command }])
 })
 
 it('starts the agent with notifier rules of NetQ 1.4, which only the notifier rejects', async () => {

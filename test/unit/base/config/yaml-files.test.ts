@@ -23,7 +23,7 @@ function write(path: string, text = '') {
 
 it.each(OTHER_CONFIG_NAMES)('%s applies', async (name) => {
   write(etc(name), 'netq-agent: {vrf: mgmt}')
-  expect(await readNetqConfig(paths)).toMatchObject({ agent: { vrf: 'mgmt' }, warnings: [] })
+  expect(await readNetqConfig(paths)).toMatchObject({ agent: { vrf: 'mgmt' } })
 })
 
 describe("the package's preinst", () => {

@@ -18,8 +18,8 @@ test.each([
   expect(await parse(keys)).toMatchObject({ sections: { 'notifier-integrations': [stored] }, warnings: [] })
 })
 
-test('an IPv6 mail server with a port needs no quotes', async () => {
-  const keys = ['name: noc', ...MAIL.split(', '), 'server: [2001:db8::25]:587']
+test('an IPv6 mail server can have a port', async () => {
+  const keys = ['name: noc', ...MAIL.split(', '), "server: '[2001:db8::25]:587'"]
   const { settings } = await parseNotifierSections(
     `notifier-integrations:\n- ${keys.join('\n  ')}\n`,
     'netq.yml',

@@ -70,21 +70,21 @@ it.each([
 })
 
 it.each<[string, passes: Row[string], fails: Row[string]]>([
-  ['mtu: != 1500', 9216, 1500],
+  ["mtu: '!= 1500'", 9216, 1500],
   ["mtu: '!=1500'", 9216, 1500],
-  ['mtu: ! 1500', 9216, 1500],
+  ["mtu: '! 1500'", 9216, 1500],
   ['mtu: <> 1500', 9216, 1500],
   ['mtu: == 1500', 1500, 9216],
-  ['mtu: > 1500', 9216, 1500],
-  ['mtu: >5', 6, 5],
-  ['mtu: >= 9000', 9000, 1500],
-  ['mtu: “≥ 9000”', 9000, 1500],
+  ["mtu: '> 1500'", 9216, 1500],
+  ["mtu: '>5'", 6, 5],
+  ["mtu: '>= 9000'", 9000, 1500],
+  ['mtu: ≥ 9000', 9000, 1500],
   ['mtu: 9216.0', 9216, 1500],
-  ['state: !down', 'up', 'down'],
+  ["state: '!down'", 'up', 'down'],
   ['state: not "down"', 'up', 'down'],
   ['state: up, testing', 'testing', 'down'],
-  ['state: *ing', 'testing', 'down'],
-  ['state: [ut]*', 'up', 'down'],
+  ["state: '*ing'", 'testing', 'down'],
+  ["state: '[ut]*'", 'up', 'down'],
   ['master: true', 'true', 'yes'],
   ['mtu: 1500, 9216', 1500, 9000],
   ['master: 010', '010', '10'],
@@ -96,16 +96,16 @@ it.each<[string, passes: Row[string], fails: Row[string]]>([
 ])('reads the condition %s', async (condition, passes, fails) => {
   const column = condition.split(':')[0]!
   const rows = [link('leaf01', 'br7', { [column]: passes }), link('leaf02', 'br7', { [column]: fails })]
-  for (const must of [`\n  ${condition}`, ...(/, |: \[/.test(condition) ? [] : [` {${condition}}`])]) {
+  for (const must of [`\n  ${condition}`, ...(condition.includes(', ') ? [] : [` {${condition}}`])]) {
     write('one.yml', `table: link\nmust:${must}\nmessage: it is wrong\n`)
     expect(await check(rows)).toMatchObject({ failedNodes: [{ hostname: 'leaf02' }], unknownNodes: [] })
   }
 })
 
-it.each(['leaf01, leaf02', '[leaf01, leaf02]', 'leaf01 leaf02', '“leaf*”', '*f0[1,2]'])(
+it.each(['leaf01, leaf02', '[leaf01, leaf02]', 'leaf01 leaf02', "'*f0[1,2]'"])(
   'reads the hosts %s',
   async (hosts) => {
-    write('ONE.YML', `table: link\nhosts: ${hosts}\nat_least: '2'\nmessage: link #2: missing #4711\n`)
+    write('ONE.YML', `table: link\nhosts: ${hosts}\nat_least: '2'\nmessage: 'link #2: missing' #4711\n`)
     const { failedNodes } = await check(['leaf01', 'leaf02', 'spine01'].map((host) => link(host, 'swp1')))
     const reason = 'link #2: missing (1 of 2)'
     expect(failedNodes).toMatchObject(['leaf01', 'leaf02'].map((hostname) => ({ hostname, reason })))
@@ -117,12 +117,38 @@ it.each([
   ['must: {mtu: not > 1500}', 'write the opposite comparison'],
   ["must: {mtu: '>= 1500, < 9000'}", 'has a comma and an operator'],
   ["must: {state: '!= down, testing'}", 'has a comma and an operator'],
-  ['must: {mtu: != 9k}', 'needs a number'],
+  ["must: {mtu: '!= 9k'}", 'needs a number'],
   ["must: {mtu: '9,216'}", 'could be one number or several: write 9216 or'],
-  ['hosts: !leaf01', 'without negation'],
+  ["hosts: '!leaf01'", 'without negation'],
+  ['hosts: !leaf01', 'single quotes'],
+  ['hosts: “leaf*”', 'straight quotes'],
+  ['hosts: leaf01, “leaf02”', 'must be hostnames'],
+  ['must: {state: not “down”}', 'straight quotes'],
+  ['must: {state: "up\u200b"}', 'invisible character'],
 ])('rejects %s', async (line, error) => {
   write('one.yml', `table: link\n${line}\nat_least: 1\nmessage: it is wrong\n`)
   await expect(new CustomCheckLoader(directory).load()).rejects.toThrow(new RegExp(`line 2: .*${error}`))
+})
+
+it.each(['!= 1500', '! 1500', '> 1500', '>5', '>= 9000', '*00', '[19]*', '“≥ 9000”'])(
+  'refuses the unquoted condition %s',
+  async (condition) => {
+    for (const must of [`\n  mtu: ${condition}`, `\n  {mtu: ${condition}}`]) {
+      write('one.yml', `table: link\nmust:${must}\nmessage: it is wrong\n`)
+      await expect(new CustomCheckLoader(directory).load()).rejects.toThrow(/one\.yml, line 3: .*quote/)
+    }
+  },
+)
+
+it.each([
+  ['table: link\nat_least: 1\nmessage: fan #2 failed', /line 3: # starts a comment/],
+  [
+    'message: down\nquery: select hostname from link where state = ‘down’',
+    /line 2: `query` has a curly quote/,
+  ],
+])('refuses %j', async (text, error) => {
+  write('one.yml', text)
+  await expect(new CustomCheckLoader(directory).load()).rejects.toThrow(error)
 })
 
 it.each<[string, string, Row, 'passed' | 'failed' | 'unknown']>([
