@@ -17,7 +17,8 @@ import type { EvaluatedRule } from '../../network/expectations/intent/rule-evalu
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../settings/framework/configuration.ts'
-import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
+import { formatIntentFile } from '../../settings/intent/format.ts'
+import { type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
@@ -90,7 +91,7 @@ export const learnedIntentHandler = defineQuery(
         : []),
       ...(isTooLarge ? [queryWarnings.create('intent-too-large')] : []),
     ]
-    if (params.args.json !== true) return { text: formatIntentFile(rules), warnings }
+    if (params.args.json !== true) return { text: await formatIntentFile(rules), warnings }
     const records = rules.map(
       ({ name, sources: from, targets: reach, vrf = 'default', protocol = 'icmp', ports: port = [] }) => ({
         name,

@@ -10,8 +10,9 @@ import {
 import { readIntent } from '../../../store/settings/read.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import { parseUpload } from '../../framework/server/parse-worker.ts'
+import { formatIntentFile } from '../format.ts'
 import { addIntentRoute, deleteIntentRoute, showIntentRoute } from '../routes.ts'
-import { formatIntentFile, omitStartTime } from '../schema.ts'
+import { omitStartTime } from '../schema.ts'
 import { replaceIntent } from '../section.ts'
 
 const NO_INTENT = 'No intent is declared. To declare it, run: netq add intent <file>\n'
@@ -31,9 +32,10 @@ export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwar
   })
   serveRoute(server, showIntentRoute, async (request, reply) => {
     const rules = await readIntent(await openLocalStore(deps))
+    const text = rules.length === 0 ? NO_INTENT : await formatIntentFile(rules)
     return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ rules: rules.map(omitStartTime) }),
-      text: () => (rules.length === 0 ? NO_INTENT : formatIntentFile(rules)),
+      text: () => text,
     })
   })
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { formatIntentFile } from '../../../../src/settings/intent/schema.ts'
+import { formatIntentFile } from '../../../../src/settings/intent/format.ts'
 import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 import { toTraceRules } from '../../../../src/settings/validations/saved-trace.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
@@ -26,7 +26,7 @@ describe('the file', () => {
   it('reads back what it prints, and takes a port for TCP', async () => {
     const rules = await parseRule(`${REACH}, port: [80, '8000:8080', 443-443]`)
     expect(rules[0]).toMatchObject({ protocol: 'tcp', ports: ['80', '8000-8080', '443'] })
-    expect((await parseIntentFile('intent.yml', formatIntentFile(rules))).rules).toEqual(rules)
+    expect((await parseIntentFile('intent.yml', await formatIntentFile(rules))).rules).toEqual(rules)
   })
 
   it.each([

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { formatIntentFile, type IntentRule } from '../../../../src/settings/intent/schema.ts'
+import { formatIntentFile } from '../../../../src/settings/intent/format.ts'
+import type { IntentRule } from '../../../../src/settings/intent/schema.ts'
 import { parseIntentFile } from '../../../../src/settings/intent/server/intent-file.ts'
 
 const read = async (text: string) => (await parseIntentFile('intent.yml', text)).rules
@@ -40,7 +41,7 @@ it.each([
   ['10.1.0.0 255.255.0.0', ['10.1.0.0/16']],
   ['10.0.0.1 10.0.0.2', ['10.0.0.1', '10.0.0.2']],
   ['::/0', ['::/0']],
-  ['*', ['*']],
+  ["'*'", ['*']],
   ['leaf0[1-4]', ['leaf0[1-4]']],
   ['007', ['007']],
 ])('reads the targets %s', async (value, targets) => {
@@ -92,7 +93,7 @@ it('reads back what it prints, as does a plain YAML parser', async () => {
   const rule = fc.record({ name: word, kind, sources: list, targets: list, vrf: word })
   await fc.assert(
     fc.asyncProperty(fc.uniqueArray(rule, { selector: ({ name }) => name }), async (rules: IntentRule[]) => {
-      const text = formatIntentFile(rules)
+      const text = await formatIntentFile(rules)
       expect(await read(text)).toEqual(rules)
       for (const { name, sources } of rules) expect([parse(text).rules[name].from].flat()).toEqual(sources)
     }),
