@@ -1,7 +1,8 @@
 import { resolvePaths } from '../../base/platform/paths.ts'
-import { checkUpgrade } from '../netq-upgrade-check.ts'
+import { runUpgradeCheck } from '../netq-upgrade-check.ts'
 
 const { NETQ_ROOT = '/', NETQ_CONTAINER_ROLE } = process.env
-const { isRefused, text } = await checkUpgrade(resolvePaths(NETQ_ROOT), NETQ_CONTAINER_ROLE !== undefined)
+const host = { isServer: process.argv[2] !== 'node', isContainer: NETQ_CONTAINER_ROLE !== undefined }
+const { status, text } = await runUpgradeCheck(resolvePaths(NETQ_ROOT), host)
 process.stdout.write(text)
-process.exitCode = isRefused ? 1 : 0
+process.exitCode = status

@@ -27,6 +27,14 @@ export function formatRefusal(peers: readonly PeerStatus[], isContainer: boolean
   ])
 }
 
+export function formatFileRefusal(errors: readonly string[]): string {
+  return toText([
+    `netq ${VERSION} cannot load the configuration of this host. Nothing was changed.`,
+    ...errors.map((error) => `  ${error}`),
+    'Correct these files, and upgrade again. The installed release also reads the corrected ones.',
+  ])
+}
+
 /** Operators must act on every name, so no list is cut. */
 export function formatAffectedClients(clients: AffectedClients): string {
   const { hostsWithoutLogin, oldAgents, accounts, anonymousReaders } = clients

@@ -9,6 +9,12 @@
   changed_when: false
   failed_when: false
 
+- name: Require configuration files that the new release can load
+  ansible.builtin.assert:
+    that: netq_check.rc != 3
+    fail_msg: "{{ netq_check.stdout_lines }}"
+    quiet: true
+
 - name: Require an upgrade that cannot split the cluster
   ansible.builtin.assert:
     that: netq_check.rc == 0
