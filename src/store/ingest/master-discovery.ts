@@ -42,6 +42,8 @@ export interface MasterConnection extends DialedConnection {
 
 /** A failover ends within this time, so the Sentinels are spared a connection from every agent meanwhile. */
 const ASK_SENTINELS_AFTER_MS = 1500
+/** How long to wait for a promoted server's first replica. The connection is blocked meanwhile. */
+const FIRST_REPLICA_WAIT_MS = 250
 /** Exceeds the usual MTU. Every agent sends it, so it does not cover jumbo frames. */
 const LARGE_PAYLOAD = 'x'.repeat(2000)
 
@@ -111,7 +113,13 @@ export class MasterFinder {
 
   /** Asks the other servers whether they have replaced this master. Never rejects. */
   async findSuccessor(master: string): Promise<string | undefined> {
-    return this.findConfirmedMaster(this.servers.filter((server) => server !== master))
+    const others = this.servers.filter((server) => server !== master)
+    const confirmed = await this.findConfirmedMaster(others)
+    const promoted = others.find((ip) => this.roles.get(ip)?.role === 'master')
+    if (confirmed !== undefined || promoted === undefined) return confirmed
+    // WAIT returns the moment that a replica follows, which the caller's next poll would notice much later.
+    await this.pool.send(promoted, this.port, 'WAIT', '1', String(FIRST_REPLICA_WAIT_MS)).catch(() => {})
+    return this.findConfirmedMaster(others)
   }
 
   /**

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { dialLabServer } from '../../../../lab/cluster/store-client.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
+import { ServerConnectionPool } from '../../../../src/store/ingest/server-connections.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
@@ -154,6 +155,19 @@ test('accepts the master that a replica follows without asking Sentinel, and not
     return true
   })
   expect({ found, dialedPorts: [...dialedPorts] }).toEqual({ found: b, dialedPorts: [REDIS_PORT] })
+})
+
+test('waits on a promoted server for its first replica, instead of leaving it to the next poll', async () => {
+  const [a, b, c] = freshAddresses()
+  const masterReply = encodeReply(['master', 0, []])
+  await startFakeRedis(b, REDIS_PORT, masterReply, encodeReply(1), masterReply)
+  await startFakeRedis(c, REDIS_PORT, replicaOf(a), replicaOf(b))
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, dialLabServer)
+  onTestFinished(() => finder.close())
+  const sent = vi.spyOn(ServerConnectionPool.prototype, 'send')
+  onTestFinished(() => sent.mockRestore())
+  await until('the others name a successor', async () => (await finder.findSuccessor(a)) === b)
+  expect(sent).toHaveBeenCalledWith(b, REDIS_PORT, 'WAIT', '1', expect.any(String))
 })
 
 test.each([
