@@ -47,6 +47,7 @@ export async function servePeers(
       return sharedKeys
     },
     vote: (ip, epoch) => state.voteFor(epoch, ip),
+    follow: (ip, epoch) => executor.followElected(ip, epoch),
     failover: (ip, epoch) => executor.failover(ip, epoch),
     cancel: (id, ip) => controller.cancel(id, ip),
     promote: (ip, offset, isAwaited) => executor.switchover.promote(ip, offset, isAwaited),

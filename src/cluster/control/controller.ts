@@ -47,8 +47,6 @@ const FAST_POLL_INTERVAL_MS = 60
 const HEARTBEAT_INTERVAL_MS = 1000
 /** What is due this soon is done in the current round. */
 const HEARTBEAT_JITTER_MS = 100
-/** Writes wait for the round after these, and the effect of each is visible as soon as it returns. */
-const URGENT_ACTIONS: readonly string[] = ['take-over']
 
 /** Report fields that come from outside the control loop: rate limiting and the state of other services. */
 type ExtraReportFields = Pick<
@@ -300,10 +298,10 @@ export class ClusterController {
     try {
       const hasRested =
         restingView !== undefined && !isPollDue && (await this.keepResting(restingView, startedAt))
-      const action = hasRested ? undefined : await this.observeAndAct(startedAt)
+      const hasActed = !hasRested && (await this.observeAndAct(startedAt))
       if (this.problem) this.deps.log.info('control loop recovered')
       this.problem = undefined
-      if (action !== undefined) return URGENT_ACTIONS.includes(action) ? 0 : AFTER_ACTION_INTERVAL_MS
+      if (hasActed) return AFTER_ACTION_INTERVAL_MS
     } catch (error) {
       this.rest.disturb()
       this.timers.recordFailure(this.decision.action)
@@ -338,8 +336,8 @@ export class ClusterController {
     return true
   }
 
-  /** @returns the kind of action that has changed something, if any */
-  private async observeAndAct(startedAt: number): Promise<ControlAction['do'] | 'key-step' | undefined> {
+  /** @returns whether an action has changed something */
+  private async observeAndAct(startedAt: number): Promise<boolean> {
     const { executor, rotator, log, decide = decideNextAction } = this.deps
     const view = await this.observe(startedAt)
     this.decision = decide(view)
@@ -357,8 +355,7 @@ export class ClusterController {
       await executor.execute(action, view)
       this.timers.recordAction(action, view.mine)
     }
-    if (!isRoutine) return action.do
-    return hasRotated ? 'key-step' : undefined
+    return !isRoutine || hasRotated
   }
 
   private async observe(startedAt: number): Promise<ControlDecisionInput> {

@@ -28,7 +28,10 @@ export interface ControlEnvironment {
   readonly local: LocalAdminConnections
   /** Undefined until this server has an address. */
   readonly peers:
-    | Pick<PeerClient, 'report' | 'markSilent' | 'wakeUp' | 'vote' | 'clusterKey' | 'failover' | 'promote'>
+    | Pick<
+        PeerClient,
+        'report' | 'markSilent' | 'wakeUp' | 'vote' | 'requestFollow' | 'clusterKey' | 'failover' | 'promote'
+      >
     | undefined
   readonly files: RedisFiles
   readonly housekeeping: Pick<LimitsAndRetentionUpdater, 'run' | 'memoryUsage'>

@@ -55,6 +55,11 @@ export const peerRoutes = {
     response: peerResponseSchemas.vote,
     responseName: 'vote',
   },
+  follow: {
+    path: '/v1/follow',
+    schema: () => peerRequestSchemas.vote,
+    response: peerResponseSchemas.done,
+  },
   cancel: {
     path: '/v1/cancel',
     schema: () => peerRequestSchemas.cancel,

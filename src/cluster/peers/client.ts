@@ -247,6 +247,11 @@ export class PeerClient {
     return response?.granted ?? false
   }
 
+  /** Asks `ip` to follow this server, which it has elected in `epoch`. */
+  async requestFollow(ip: string, epoch: number): Promise<void> {
+    await this.post(ip, peerRoutes.follow, { epoch })
+  }
+
   /** Cancels a proposal that was made on `ip`. */
   async cancel(ip: string, id: string): Promise<void> {
     await this.post(ip, peerRoutes.cancel, { id }, OPERATOR_TIMEOUT_MS)

@@ -75,6 +75,8 @@ export interface PeerHandlers {
   readHealth(): Promise<MemberHealth>
   clusterKey(ip: string): SharedKeys
   vote(ip: string, epoch: number): boolean
+  /** Makes the local Redis follow `ip`, if this server has elected it in `epoch`. */
+  follow(ip: string, epoch: number): Promise<void>
   /** Makes the local Sentinel replace the master `ip`, in an epoch above `epoch`. */
   failover(ip: string, epoch: number): Promise<void>
   /** Cancels a proposal. `ip` is the server on which the operator ran the command. */
@@ -202,6 +204,7 @@ export function createPeerServer(
   serve(peerRoutes.health, () => handlers.readHealth())
   serve(peerRoutes.join, (_, { ip }) => handlers.clusterKey(ip))
   serve(peerRoutes.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
+  serve(peerRoutes.follow, ({ epoch }, { ip }) => handlers.follow(ip, epoch))
   serve(peerRoutes.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
   serve(peerRoutes.failover, async ({ epoch }, { ip }) => {
     await handlers.failover(ip, epoch)

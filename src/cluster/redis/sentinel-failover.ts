@@ -2,6 +2,11 @@ import type { Redis } from 'ioredis'
 import { REDIS_PORT, SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../../store/client/constants.ts'
 import { type LocalAdminConnections, parseFieldPairs } from './admin-connections.ts'
 
+/** Returns what a Sentinel knows about the master that it monitors. */
+export async function readMonitoredMaster(sentinel: Redis): Promise<ReadonlyMap<string, string>> {
+  return parseFieldPairs((await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[])
+}
+
 /**
  * Makes the local Sentinel fail over in an epoch above `epoch`, the highest that any server has seen.
  * Sentinel increments the highest epoch that it knows, which may be 2 s out of date. If it reused another
@@ -9,8 +14,7 @@ import { type LocalAdminConnections, parseFieldPairs } from './admin-connections
  * @param from the master to replace; rejects if Sentinel monitors a different one
  */
 export async function forceSentinelFailover(sentinel: Redis, epoch: number, from: string): Promise<void> {
-  const reply = await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
-  const master = parseFieldPairs(reply as string[])
+  const master = await readMonitoredMaster(sentinel)
   const ip = master.get('ip') ?? ''
   if (ip !== from) throw new Error(`the local Sentinel monitors ${ip}, not ${from}`)
   if (Number(master.get('config-epoch')) < epoch) {
@@ -28,8 +32,13 @@ const HELLO_CHANNEL = '__sentinel__:hello'
  * Tells all Sentinels that the local Redis is the master in `epoch`, with the hello message that a Sentinel
  * sends after a failover. SENTINEL FAILOVER would take three timer ticks of up to 100 ms each, and would
  * disconnect every agent from the new master.
+ * @param onPeersTold awaited before the local Sentinel is told
  */
-export async function announceMaster(local: LocalAdminConnections, epoch: number): Promise<void> {
+export async function announceMaster(
+  local: LocalAdminConnections,
+  epoch: number,
+  onPeersTold?: () => Promise<void>,
+): Promise<void> {
   const [redis, sentinel] = await Promise.all([local.redis(), local.sentinel()])
   const formatHello = (ip: unknown, id: unknown) =>
     [ip, SENTINEL_PORT, id, epoch, SENTINEL_MASTER_NAME, local.address, REDIS_PORT, epoch].join(',')
@@ -39,6 +48,7 @@ export async function announceMaster(local: LocalAdminConnections, epoch: number
   ])
   // The peers' Sentinels subscribe to the channel on every Redis.
   await redis.publish(HELLO_CHANNEL, formatHello(local.address, id))
+  await onPeersTold?.()
   // A Sentinel ignores its own messages, so the local one gets the message in a peer's name.
   const peer = others.map(parseFieldPairs).find((fields) => fields.get('port') === String(SENTINEL_PORT))
   if (peer) await sentinel.publish(HELLO_CHANNEL, formatHello(peer.get('ip'), peer.get('runid')))

@@ -14,6 +14,7 @@ import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
 import {
   announceMaster,
   forceSentinelFailover,
+  readMonitoredMaster,
   setSentinelInfoPeriod,
 } from '../../redis/sentinel-failover.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
@@ -36,6 +37,11 @@ interface ExecutorOptions extends ActionDeps {
 
 /** Long, because the caller judges a late reply itself. */
 const PEER_PING_TIMEOUT_MS = 3000
+/**
+ * A Sentinel that learns of a new master reconnects to every Redis. After a take-over the local one learns of
+ * it this much later, so that its TLS handshakes do not hold up the replica and the agents.
+ */
+const WRITERS_HEAD_START_MS = 100
 
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
@@ -113,9 +119,7 @@ export class ActionExecutor {
         await this.collectVotes(action.epoch, view)
         return this.promote(MASTER_CHANGE_CAUSES.election)
       case 'take-over':
-        await this.collectVotes(action.epoch, view)
-        await this.promote(MASTER_CHANGE_CAUSES.failover)
-        return this.announce(action.epoch, view)
+        return this.takeOver(action.epoch, view)
       case 'promote-standalone':
         return this.promote(MASTER_CHANGE_CAUSES.single)
       case 'apply-settings':
@@ -171,10 +175,48 @@ export class ActionExecutor {
   }
 
   /** Informs the Sentinels that this server is the master, and wakes the peers so that they follow it. */
-  private async announce(epoch: number, view: ControlDecisionInput): Promise<void> {
-    await announceMaster(this.deps.local, epoch)
+  private async announce(
+    epoch: number,
+    view: ControlDecisionInput,
+    onPeersTold?: () => Promise<void>,
+  ): Promise<void> {
+    await announceMaster(this.deps.local, epoch, onPeersTold)
     const peers = requireAddressDependency(this.deps.peers)
     for (const ip of collectReports(view).keys()) if (ip !== view.self) void peers.wakeUp(ip).catch(() => {})
+  }
+
+  private async takeOver(epoch: number, view: ControlDecisionInput): Promise<void> {
+    await this.collectVotes(epoch, view)
+    await this.promote(MASTER_CHANGE_CAUSES.failover)
+    const peers = requireAddressDependency(this.deps.peers)
+    const others = [...collectReports(view).keys()].filter((ip) => ip !== view.self)
+    // A peer that refuses follows in the next round of its control loop.
+    const requestFollow = (ip: string) => peers.requestFollow(ip, epoch).catch(() => peers.wakeUp(ip))
+    await this.announce(epoch, view, () => {
+      void Promise.allSettled(others.map(requestFollow))
+      return new Promise((resolve) => this.deps.clock.setTimer(WRITERS_HEAD_START_MS, resolve))
+    })
+  }
+
+  /**
+   * Follows `master` without waiting for a round of the control loop, because it rejects writes until then.
+   * Rejects unless this server's last vote elected it in `epoch`, and the local Sentinel agrees: a
+   * master that the Sentinels do not know may have to give way, and must acknowledge nothing.
+   */
+  async followElected(master: string, epoch: number): Promise<void> {
+    const { local, state, log } = this.deps
+    state.requireMember()
+    const [redis, sentinel] = await Promise.all([local.redis(), local.sentinel()])
+    const [[role], monitored] = await Promise.all([
+      redis.call('ROLE') as Promise<string[]>,
+      readMonitoredMaster(sentinel),
+    ])
+    if (state.vote.epoch !== epoch || state.vote.to !== master)
+      throw new Error(`this server's last vote was not for ${master} in epoch ${epoch}`)
+    if (role !== 'slave') throw new Error('this server is not a replica')
+    if (monitored.get('ip') !== master) throw new Error(`the local Sentinel does not monitor ${master}`)
+    await redis.call('REPLICAOF', master, REDIS_PORT)
+    log.info(`following ${master}, which was elected in epoch ${epoch}`)
   }
 
   /** Asks `helper` to fail over, and wakes the other peers so that they follow the new master promptly. */

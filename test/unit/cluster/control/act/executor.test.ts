@@ -30,15 +30,21 @@ function createExecutor(): ActionExecutor {
   const redis = {
     call: async (...args: unknown[]) => {
       calls.push(args.join(' '))
-      return replies[String(args[0])]
+      return replies[args.join(' ')] ?? replies[String(args[0])]
     },
+    publish: async () => void calls.push('PUBLISH'),
   }
   return new ActionExecutor({
     paths: resolvePaths(root),
     address: A,
     state,
     local: { redis: async () => redis, sentinel: async () => redis },
-    peers: { vote: async (ip: string) => voters.includes(ip) },
+    peers: {
+      vote: async (ip: string) => voters.includes(ip),
+      requestFollow: async (ip: string, epoch: number) => void calls.push(`${ip} follows in ${epoch}`),
+      wakeUp: async () => {},
+    },
+    clock: { setTimer: (_: number, callback: () => void) => callback() },
     files: { updatePeerCaBundle: () => false },
     relay: { close: () => {} },
     outdated: ['redis'],
@@ -73,6 +79,42 @@ describe('a promotion', () => {
       'has already voted for another',
     )
     expect(calls).toEqual([])
+  })
+})
+
+describe('a take-over', () => {
+  test("asks the peers to follow after their Sentinels are told, and before this server's is", async () => {
+    voters = [C]
+    replies = { 'SENTINEL SENTINELS netq': [['ip', C, 'port', '26379']] }
+    await createExecutor().execute({ do: 'take-over', epoch: 7 }, healthyView)
+    expect(calls.filter((call) => !call.startsWith('SENTINEL'))).toEqual([
+      'REPLICAOF NO ONE',
+      'PUBLISH',
+      `${B} follows in 7`,
+      `${C} follows in 7`,
+      'PUBLISH',
+    ])
+  })
+
+  const follow = ({ votedFor = B, epoch = 7, role = 'slave', monitored = B }) => {
+    state.voteFor(epoch, votedFor)
+    replies = { ROLE: [role], SENTINEL: ['ip', monitored] }
+    return createExecutor().followElected(B, 7)
+  }
+
+  test('is followed at once by the replica that voted for it', async () => {
+    await follow({})
+    expect(calls.at(-1)).toBe(`REPLICAOF ${B} 6379`)
+  })
+
+  test.each([
+    ['voted for another candidate', { votedFor: C }, 'last vote was not for'],
+    ['has voted again since', { epoch: 8 }, 'last vote was not for'],
+    ['is a master', { role: 'master' }, 'not a replica'],
+    ['has a Sentinel that names another master', { monitored: C }, 'does not monitor'],
+  ])('is not followed by a server that %s', async (_, facts, reason) => {
+    await expect(follow(facts)).rejects.toThrow(reason)
+    expect(calls.join()).not.toContain('REPLICAOF')
   })
 })
 

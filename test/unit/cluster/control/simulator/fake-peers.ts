@@ -84,6 +84,10 @@ export class FakePeerClient {
     return this.request(ip, ({ state }) => state.voteFor(epoch, this.server.ip)).catch(() => false)
   }
 
+  requestFollow(ip: string, epoch: number): Promise<void> {
+    return this.request(ip, ({ executor }) => executor.followElected(this.server.ip, epoch))
+  }
+
   clusterKey(ip: string) {
     return this.request(ip, ({ state, keys }) => {
       state.requireMember()
