@@ -65,14 +65,17 @@ const createSilentMode = (network: LabNetwork): Mode => ({
   },
 })
 
-/** Returns when a replica logged its decision to take over, and its first decision as the master. */
-function readTakeOverTimes(cluster: LabCluster, since: number): number[] {
-  const parseTime = (line: string) => Date.parse(line.split(' ', 1)[0]!)
-  return cluster.servers.flatMap(({ paths }) => {
-    const lines = readFileSync(paths.logs['cts-auth'], 'utf8').split('\n')
-    const at = lines.findIndex((line) => parseTime(line) >= since && line.includes(' take-over: '))
-    return at < 0 ? [] : lines.slice(at, at + 2).map(parseTime)
-  })
+/** Returns when a replica logged its decision to take over, and when its Redis became the master. */
+function readTakeOverTimes(cluster: LabCluster, since: number): (number | undefined)[] {
+  const findTime = (log: 'cts-auth' | 'redis', pattern: RegExp) =>
+    cluster.servers
+      .flatMap(({ paths }) => [...readFileSync(paths.logs[log], 'utf8').matchAll(pattern)])
+      .map(([, time]) => Date.parse(time!))
+      .find((time) => time >= since)
+  return [
+    findTime('cts-auth', /^(\S+) .* take-over: /gm),
+    findTime('redis', /^\S+ (.+) \* (?:MASTER|PRIMARY) MODE enabled/gm),
+  ]
 }
 
 const serverKilled: Mode = {
