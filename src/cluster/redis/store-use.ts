@@ -11,7 +11,7 @@ import type { MonitoredCounts } from '../definitions/server-report.ts'
 const CHANNEL_ID_CHARS = 12
 
 interface Monitored {
-  /** The hosts with an agent, except this server, whose own agent reports to it once it is installed. */
+  /** The hosts whose agent has stored data, except this server, whose own agent does so once installed. */
   readonly hosts: readonly string[]
   readonly devices: readonly string[]
 }
@@ -24,7 +24,11 @@ export async function readMonitored({ redis, keys }: StoreHandle, paths: Install
   ])
   const ownDigest = hash('sha1', readIfRegularFile(paths.agentSecret)?.trim() ?? '')
   const excluded = new Set([hostname().toLowerCase(), ...devices])
-  return { hosts: known.filter((host) => owners[host] !== ownDigest && !excluded.has(host)).sort(), devices }
+  const others = known.filter((host) => owners[host] !== ownDigest && !excluded.has(host)).sort()
+  // A hello registers its host, and only the reply tells an agent that the server is not in its cluster. So
+  // agents that search for their master leave their names on servers that are about to join, or have left.
+  const hasBatch = await Promise.all(others.map((host) => redis.hexists(keys.agent(host), 'mark')))
+  return { hosts: others.filter((_, i) => hasBatch[i] === 1), devices }
 }
 
 export async function countMonitored(store: StoreHandle, paths: InstallPaths): Promise<MonitoredCounts> {

@@ -57,7 +57,7 @@ describe('formation', () => {
     }
     await cluster.getServer('ts01').ensureNetqd()
     const node = startOneLinkNode(cluster, 'leaf01', join(cluster.folder, 'leaf01'), 'eth0', [a])
-    await node.is('connected')
+    await until('ts01 has its data', () => node.acknowledged() > 0)
     await node.stop()
     await expectRefusal('ts01', [b, a, c], `netq config ts add server ${a} ${b} ${c}`)
     await addServers('ts02', [b, a, c])

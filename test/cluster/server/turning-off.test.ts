@@ -27,6 +27,13 @@ afterEach(() => cluster.end())
 
 const turnOff = (on: string) => cluster.netq(on, 'config', 'ts', 'del', 'server', 'yes')
 
+async function turnOn(names: readonly string[], order?: readonly string[]): Promise<void> {
+  for (const name of names) {
+    const { status, out, err } = await cluster.addServers(name, order)
+    expect(status, `${name}: ${out}${err}`).toBe(0)
+  }
+}
+
 async function signal(
   server: LabServer,
   name: 'redis' | 'sentinel' | 'cts-auth',
@@ -88,7 +95,7 @@ describe('turning HA off', () => {
     const last = acknowledged
     expect((await turnOff('ts01')).status).toBe(0)
     for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
-    for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
+    await turnOn(['ts01', 'ts02', 'ts03'])
     await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
     const after = run()
     await until('its changes are acknowledged again', () => acknowledged > last + 20)
@@ -117,7 +124,7 @@ describe('turning HA off', () => {
     await until('it knows one server', () => JSON.parse(readFileSync(state, 'utf8')).learned.join() === a)
     await before.stop()
     for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
-    for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
+    await turnOn(['ts01', 'ts02', 'ts03'])
     await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
     await cluster.getServer('ts01').kill()
     acknowledged = []
@@ -173,8 +180,7 @@ describe('turning HA off', () => {
     const fourth = await cluster.newServer('ts04')
     await cluster.getServer('ts03').kill()
     const others = [a, b, fourth.address]
-    for (const name of ['ts01', 'ts02', 'ts04'])
-      expect((await cluster.addServers(name, others)).status).toBe(0)
+    await turnOn(['ts01', 'ts02', 'ts04'], others)
     await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
     await cluster.getServer('ts03').start()
     await cluster.waitUntilStandalone('ts03')
@@ -190,7 +196,7 @@ describe('turning HA off', () => {
     await cluster.addServers('ts01', others)
     expect((await turnOff('ts01')).out).toMatch(/It is no longer waiting to form a cluster/)
     await cluster.waitUntilStandalone('ts01')
-    for (const name of ['ts01', 'ts02']) expect((await cluster.addServers(name, others)).status).toBe(0)
+    await turnOn(['ts01', 'ts02'], others)
     await fourth.start()
     await cluster.waitUntilStandalone('ts04')
     expect((await cluster.addServers('ts04', others)).out).toContain(`HA mode is on: ${a} is the master`)
