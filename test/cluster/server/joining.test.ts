@@ -41,14 +41,18 @@ const present = (token: string, fields: object = {}) =>
     30_000,
   )
 
-/** Does what join.sh does once netq is installed. */
-async function joinByLine(server: LabServer, token: string): Promise<string> {
-  const { servers } = await present(token, { hostname: server.name, fingerprint: readFingerprint(server) })
+function storePins(server: LabServer, { servers }: JoinGrant): Promise<unknown> {
   const others = servers.filter(({ address }) => address !== server.address)
-  await callDaemon(server.paths.ctsAdminSocket, joinPinsRoute.path, {
+  return callDaemon(server.paths.ctsAdminSocket, joinPinsRoute.path, {
     pins: others.flatMap(({ address, fingerprint }) => (fingerprint ? { server: address, fingerprint } : [])),
     invited: others.filter(({ fingerprint }) => !fingerprint).map(({ address }) => address),
   })
+}
+
+/** Does what join.sh does once netq is installed. */
+async function joinByLine(server: LabServer, token: string): Promise<string> {
+  const grant = await present(token, { hostname: server.name, fingerprint: readFingerprint(server) })
+  await storePins(server, grant)
   return (await cluster.addServers(server.name)).out
 }
 
@@ -67,6 +71,8 @@ test("the servers' own agents join a cluster with closed enrollment, and so does
   expect(await joinByLine(second, secondToken)).toContain(`Now run the same command on ${third.address}`)
   for (const { paths } of [first, second])
     expect(JSON.parse(readFileSync(paths.clusterState, 'utf8')).pins).not.toHaveProperty([third.address])
+  // With the list, it would join as soon as the token is spent, before or after its own command.
+  await succeed('ts03', 'config ts del server yes')
   expect(await joinByLine(third, thirdToken)).toContain('HA mode is on')
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   for (const agent of agents) await expectInCluster(agent)
@@ -129,6 +135,13 @@ test('a replacement with a join line needs its token, and is withdrawn when the 
   const refused = await netq('ts03', `config ts add server ${order}`)
   expect(refused).toMatchObject({ status: 1, out: expect.stringContaining('a join line is pending') })
   expect(await showPending()).toHaveLength(1)
-  await present(token, { hostname: 'ts05', fingerprint: readFingerprint(server) })
+  const fingerprint = readFingerprint(server)
+  const grant = await present(token, { hostname: 'ts05', fingerprint })
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
+
+  // It had the list, so it has joined before the line's remaining steps, which must not fail.
+  await storePins(server, grant)
+  expect(await netq('ts03', `config ts add server ${order}`)).toMatchObject({ status: 0 })
+  for (const address of [cluster.getServer('ts01').address, '127.0.0.9'])
+    await expect(storePins(server, { servers: [{ address, fingerprint }] })).rejects.toThrow('has joined')
 })

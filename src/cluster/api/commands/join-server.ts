@@ -53,7 +53,14 @@ export function registerJoinRoutes(server: FastifyInstance, deps: JoinDeps): voi
   // Before the new server has a list, so that it never trusts the cluster on first use.
   serveRoute(server, joinPinsRoute, async ({ input }) => {
     const { pins, invited } = input
-    if (state.desired?.formed) throw new ApiError(apiErrors.create('join-not-needed', { server: self }))
+    const { desired } = state
+    // A server that was already waiting with the list joins as soon as its token is spent.
+    const isOwnCluster = pins.every(
+      ({ server: ip, fingerprint }) =>
+        desired?.order.includes(ip) && (state.pin(ip) ?? fingerprint) === fingerprint,
+    )
+    if (desired?.formed && !isOwnCluster)
+      throw new ApiError(apiErrors.create('join-not-needed', { server: self }))
     for (const { server: ip, fingerprint } of pins) state.trust(ip, fingerprint)
     state.invite(toInvitations(invited))
     return {}
