@@ -35,6 +35,8 @@ afterEach(async () => {
 function startCluster(size: 1 | 3 = 3): Promise<void> {
   cluster = new TestCluster(size)
   for (const server of cluster.servers) server.extras = ['netq-notifier']
+  // Without its netqd, the master hands the alerts to the first replica that a test queries.
+  cluster.getServer('ts01').startsNetqdOnDemand = false
   return cluster.form()
 }
 
@@ -198,9 +200,10 @@ describe('notifier in a cluster', () => {
         shown.out,
       )
     })
-    expect(shown.out).toContain(
-      'netq-notifier is running; this server is the master and is sending notifications.',
-    )
+    // A master whose netqd was slow to start gets the alerts back later.
+    await expect
+      .poll(async () => (await cluster.netq('ts01', 'show', 'channels')).out)
+      .toContain('netq-notifier is running; this server is the master and is sending notifications.')
     expect(shown.out).toMatch(/^by hand +type: Fan +None/m)
     const json = (await cluster.netq('ts01', 'show', 'channels', 'json')).out
     expect(JSON.parse(json).settings.filters[0].name).toBe('by hand')
