@@ -57,7 +57,7 @@ export async function startThresholdStore() {
     },
     local: { redis: async () => admin },
     peers: {
-      writeSetting: (_ip: string, kind: 'named', edit: unknown) =>
+      writeSetting: (_ip: string, kind: 'configuration', edit: unknown) =>
         applySettingEdit(
           admin,
           1,

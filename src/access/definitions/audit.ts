@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { counterSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
-import { auditSyslogSchema } from '../../settings/audit-syslog/schema.ts'
 import { AUDIT_CATEGORIES } from './audit-events.ts'
 
 /** The messages with which a server writes to the audit log on the master. */
@@ -21,10 +20,8 @@ export const spooledAuditEntrySchema = z.object({
 })
 export type SpooledAuditEntry = SchemaOutput<typeof spooledAuditEntrySchema>
 
-export const auditEditSchema = z.discriminatedUnion('do', [
-  z.object({
-    do: z.literal('append'),
-    entries: z.array(spooledAuditEntrySchema).max(MAX_AUDIT_BATCH_ENTRIES).readonly(),
-  }),
-  z.object({ do: z.literal('forward'), syslog: auditSyslogSchema.nullable() }),
-])
+export const auditEditSchema = z.object({
+  /** A master of the last release requires it. */
+  do: z.literal('append'),
+  entries: z.array(spooledAuditEntrySchema).max(MAX_AUDIT_BATCH_ENTRIES).readonly(),
+})

@@ -13,7 +13,7 @@ import { readNotifierSilenceSeconds, readNotifierStatus } from '../../notifier/s
 import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/store/master-proxy.ts'
 import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../../notifier/store/settings-sync.ts'
-import { editNotifierSettings } from '../../settings/notifier/server/editor.ts'
+import { editNotifierSettings, publishNotifierSettings } from '../../settings/notifier/server/editor.ts'
 import { registerNotifierEditRoute } from '../../settings/notifier/server/handlers.ts'
 import type { StoreWatcher } from '../../store/client/store-watcher.ts'
 import { requireMasterAddress } from '../notifier.ts'
@@ -63,6 +63,8 @@ export function createNotifierSettings(
     if (ip === self || !peers) return openLocalStore()
     return createRemoteMasterStore((request) => peers.notifier(ip, request))
   }
+  const cluster = { self, controller, local, flusher, peers, view }
+  const editorDeps = { local: notifierStore, settingsSync, view, master, cluster }
   const deps: NotifierApiDeps = {
     paths,
     local: notifierStore,
@@ -71,14 +73,14 @@ export function createNotifierSettings(
     settingsSync,
     view,
     master,
-    editSettings: (edit) => editNotifierSettings(deps, edit),
+    editSettings: (edit) => editNotifierSettings(editorDeps, edit),
   }
   // While Redis is down there is nothing to read, and the control loop reports the outage.
   const openIfUp = () => notifierStore.store().catch(() => undefined)
   const syncSettings = async () => {
     const store = await openIfUp()
     if (!store) return Infinity
-    await settingsSync.sync(store, async () => master(await view()))
+    await settingsSync.sync(store, (version, text) => publishNotifierSettings(editorDeps, version, text))
     return settingsSync.needsRetry ? SYNC_RETRY_MS : Infinity
   }
   const readDuties = async () => {

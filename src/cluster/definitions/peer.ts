@@ -56,7 +56,7 @@ export const MAX_HOSTS_PER_REQUEST = 200
 /** The maximum number of delivery records in one request. */
 export const MAX_RECORDS_PER_REQUEST = 50
 /** For scale: a hundred receivers with their filters take about 50,000 characters. */
-const MAX_NOTIFIER_SETTINGS_CHARS = 1_000_000
+export const MAX_NOTIFIER_SETTINGS_CHARS = 1_000_000
 /** Leaves room for the escaping of JSON nested in JSON, which can double its size. */
 export const MAX_NOTIFIER_BODY_BYTES = 4_000_000
 
@@ -172,6 +172,7 @@ export const peerRequestSchemas = {
   notifier: z.discriminatedUnion('do', [
     z.object({ do: z.literal('settings') }),
     z.object({
+      // Only until the store's migration.
       do: z.literal('publish'),
       version: counterSchema,
       text: z.string().max(MAX_NOTIFIER_SETTINGS_CHARS),

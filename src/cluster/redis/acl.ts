@@ -49,8 +49,8 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
       listPasswordHashes(secrets, 'reader'),
       `%R~${prefix}* -@all +@read +@connection +info +role -keys`,
     ),
-    // Read access, plus the writes of netq_observe, netq_notified, netq_settings, netq_alerts,
-    // netq_baseline and netq_cable_balances.
+    // Read access, plus the writes of netq_observe, netq_notified, netq_alerts, netq_baseline,
+    // netq_cable_balances and, until the migration, the last release's netq_settings.
     formatUser(
       NOTIFIER_USER,
       listPasswordHashes(secrets, 'notifier'),

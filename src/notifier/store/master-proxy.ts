@@ -1,10 +1,5 @@
 import type { NotifierPeerRequest, NotifierPeerResponse } from '../../cluster/definitions/peer.ts'
-import {
-  type MasterStoreOperations,
-  type NotifierStore,
-  VersionConflictError,
-  type VersionedSettings,
-} from './notifier-store.ts'
+import type { MasterStoreOperations, NotifierStore } from './notifier-store.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 
 /**
@@ -17,10 +12,10 @@ export function createLocalMasterStore(
 ): MasterStoreOperations {
   return {
     settings: () => store.settings(),
-    async publish(version, text) {
-      const published = await store.publish(version, text, await parseReceiverNames(text))
-      await commit()
-      return published
+    async publishUnmigrated(version, text) {
+      const isStored = await store.publishUnmigrated(version, text, await parseReceiverNames(text))
+      if (isStored) await commit()
+      return isStored
     },
     record: (records) => store.record(records),
   }
@@ -30,16 +25,14 @@ export function createLocalMasterStore(
 export function createRemoteMasterStore(
   callMaster: (request: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
 ): MasterStoreOperations {
-  const requestSettings = async (request: NotifierPeerRequest): Promise<VersionedSettings> => {
-    const response = await callMaster(request)
-    if ('stale' in response) throw new VersionConflictError(response.stale)
-    if (!('version' in response))
-      throw new Error('the response from the master does not contain the notifier settings')
-    return response
-  }
   return {
-    settings: () => requestSettings({ do: 'settings' }),
-    publish: async (version, text) => (await requestSettings({ do: 'publish', version, text })).version,
+    async settings() {
+      const response = await callMaster({ do: 'settings' })
+      if ('version' in response) return response
+      throw new Error('the response from the master does not contain the notifier settings')
+    },
+    publishUnmigrated: async (version, text) =>
+      'version' in (await callMaster({ do: 'publish', version, text })),
     record: async (records) => {
       await callMaster({ do: 'record', records: [...records] })
     },
@@ -55,13 +48,9 @@ export async function handleNotifierRequest(
     case 'settings':
       return store.settings()
     case 'publish':
-      try {
-        const { text } = request
-        return { version: await store.publish(request.version, text), text }
-      } catch (error) {
-        if (error instanceof VersionConflictError) return { stale: error.message }
-        throw error
-      }
+      return (await store.publishUnmigrated(request.version, request.text))
+        ? { version: request.version + 1, text: request.text }
+        : { stale: 'the notifier settings were changed concurrently' }
     case 'record':
       await store.record(request.records)
       return { recorded: true }

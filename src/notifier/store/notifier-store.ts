@@ -1,6 +1,8 @@
 import type { Redis } from 'ioredis'
 import { requireServiceSecrets } from '../../base/config/secrets.ts'
+import { isMissingFunction } from '../../base/messages/write-errors.ts'
 import { toSettledTime } from '../../base/platform/clock.ts'
+import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { RawStreamEntry } from '../../base/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../base/protocol/entry-id.ts'
@@ -10,7 +12,6 @@ import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { type ScheduledValidation, validationSetting } from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
-import { readOldFormat } from '../../store/migrations/read.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { type AuditState, readAuditState } from '../../store/read/audit-log.ts'
 import { readDuties } from '../../store/read/duties.ts'
@@ -18,12 +19,7 @@ import { ChangeLog } from '../../store/read/log-reader.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
-import {
-  decryptText,
-  encryptText,
-  type KeyReader,
-  type SecretStoreHandle,
-} from '../../store/secrets/records.ts'
+import { decryptText, type KeyReader, type SecretStoreHandle } from '../../store/secrets/records.ts'
 import { holdsDrill } from '../../store/settings/drill.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import type { DeliveryRecord } from '../definitions/notifications.ts'
@@ -52,17 +48,14 @@ export interface VersionedSettings {
 export interface MasterStoreOperations {
   settings(): Promise<VersionedSettings>
   /**
-   * Publishes settings based on `version`. Rejects with VersionConflictError if that is not the latest
-   * version, and with a configuration error if the master finds them invalid.
-   * @returns the new version
+   * Stores settings as the last release does, which works only until the store's migration. Rejects with a
+   * configuration error if the master finds them invalid.
+   * @returns false, with nothing stored, if `version` is not the latest
    */
-  publish(version: number, text: string): Promise<number>
+  publishUnmigrated(version: number, text: string): Promise<boolean>
   /** Records notifications sent during a write outage, once per event and receiver. */
   record(records: readonly DeliveryRecord[]): Promise<void>
 }
-
-/** The settings were changed concurrently. */
-export class VersionConflictError extends Error {}
 
 /** If no replica acknowledges within this time, the master may be isolated. */
 const REPLICA_WAIT_MS = 1000
@@ -210,19 +203,20 @@ export class NotifierStore {
   }
 
   /**
-   * Publishes settings based on `version`. Rejects with VersionConflictError if a newer one exists.
-   * @param integrations the names of all receivers; new ones start at the current end of the log
+   * Calls the last release's library, and so leaves the secrets in clear text: servers of that release may
+   * page from this store. The migration encrypts them, removes the function and raises the version.
+   * @returns false, with nothing stored, if `version` is not the latest
    */
-  async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
+  async publishUnmigrated(version: number, text: string, receivers: readonly string[]): Promise<boolean> {
     try {
-      const reply = await this.redis.call('FCALL', 'netq_settings', 0, String(version), text, ...integrations)
-      await this.waitForReplica()
-      return Number(reply)
+      await this.redis.call('FCALL', 'netq_settings', 0, String(version), text, ...receivers)
     } catch (error) {
-      if (error instanceof Error && error.message.startsWith('STALE '))
-        throw new VersionConflictError(error.message.slice(6), { cause: error })
+      const message = errorMessage(error)
+      if (message.startsWith('STALE ') || isMissingFunction(message)) return false
       throw error
     }
+    await this.waitForReplica()
+    return true
   }
 
   private async saveProgress(...args: readonly string[]): Promise<void> {
@@ -251,13 +245,6 @@ class DecryptingNotifierStore extends NotifierStore {
   override async settings(): Promise<VersionedSettings> {
     const stored = await super.settings()
     return { ...stored, text: decryptText(this.handle.readKey, 'settings', stored.text) }
-  }
-
-  override async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
-    // Servers of the previous release may page from this store until the migration, which encrypts it.
-    const isMigrated = (await readOldFormat(this.handle)) === undefined
-    const stored = isMigrated ? encryptText(this.handle.readKey(), 'settings', text) : text
-    return super.publish(version, stored, integrations)
   }
 }
 

@@ -20,7 +20,10 @@ import {
   replaceNotifierSections,
   requireResolvedSecrets,
 } from '../config/parse.ts'
-import { type MasterStoreOperations, type NotifierStore, VersionConflictError } from './notifier-store.ts'
+import type { NotifierStore } from './notifier-store.ts'
+
+/** Stores the settings that follow `version`. Resolves to false if that is no longer the latest. */
+type SettingsPublisher = (version: number, text: string) => Promise<boolean>
 
 export type SettingsSyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
 
@@ -75,15 +78,14 @@ export class NotifierSettingsSync {
   /**
    * Runs one sync after any that are in progress. Rejects only if the local store is unreachable; other
    * failures are reported in `errors`.
-   * @param master returns the store to publish changes to
    */
-  sync(local: NotifierStore, master: () => Promise<MasterStoreOperations>): Promise<void> {
-    const run = this.lastSync.catch(() => {}).then(() => this.syncOnce(local, master))
+  sync(local: NotifierStore, publisher: SettingsPublisher): Promise<void> {
+    const run = this.lastSync.catch(() => {}).then(() => this.syncOnce(local, publisher))
     this.lastSync = run
     return run
   }
 
-  private async syncOnce(local: NotifierStore, master: () => Promise<MasterStoreOperations>): Promise<void> {
+  private async syncOnce(local: NotifierStore, publisher: SettingsPublisher): Promise<void> {
     // Read the file before the store. An older notifier version may be copying the store into the file, and
     // in this order its write is never mistaken for an operator's revert.
     const localState = this.readLocalState()
@@ -92,7 +94,7 @@ export class NotifierSettingsSync {
     if (isDrill) return
     const shared = version > 0 ? text : undefined
     try {
-      await this.reconcile(localState, shared, (file) => this.publish(master, version, file))
+      await this.reconcile(localState, shared, (file) => this.publish(publisher, version, file))
       this.needsRetry = false
       this.reportErrors([])
     } catch (error) {
@@ -160,22 +162,15 @@ export class NotifierSettingsSync {
     this.errors = errors
   }
 
-  private async publish(
-    master: () => Promise<MasterStoreOperations>,
-    version: number,
-    text: string,
-  ): Promise<void> {
-    try {
-      const newVersion = await (await master()).publish(version, text)
-      this.onFilePublished(newVersion)
-      this.saveSyncedDigest(text)
-      this.log.info(
-        `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${newVersion})`,
-      )
-    } catch (error) {
-      // On a conflict, the next sync sees the other server's version and decides again.
-      if (!(error instanceof VersionConflictError)) throw error
-    }
+  private async publish(publisher: SettingsPublisher, version: number, text: string): Promise<void> {
+    // On a conflict, the next sync sees the other server's version and decides again.
+    if (!(await publisher(version, text))) return
+    const newVersion = version + 1
+    this.onFilePublished(newVersion)
+    this.saveSyncedDigest(text)
+    this.log.info(
+      `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${newVersion})`,
+    )
   }
 
   private async write(shared: string): Promise<void> {

@@ -3,20 +3,28 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { parseCertificates } from '../../base/text/net/certificates.ts'
 import { isUnicastAddress } from '../../base/text/net/unicast.ts'
-import { readAuditState } from '../../store/read/audit-log.ts'
+import { type RecordWrite, toRecordWrite } from '../framework/configuration-edit.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { type AuditSyslog, auditSyslogSchema } from './schema.ts'
 
+/** The last failure to forward is about the previous server. */
+const CLEAR_PROBLEM: RecordWrite = { hash: 'audit-state', field: 'problem', text: '' }
+
 export async function setAuditSyslog({ write }: EditContext, body: unknown): Promise<AuditSyslog> {
   const syslog = parseAuditSyslog(body)
-  await write('audit', { do: 'forward', syslog })
+  await write({ records: [toRecordWrite('audit-state', 'syslog', syslog), CLEAR_PROBLEM] })
   return syslog
 }
 
-export async function deleteAuditSyslog({ openStore, write }: EditContext): Promise<void> {
-  const { syslog } = await readAuditState(await openStore())
-  if (!syslog) throw new ApiError(apiErrors.create('no-audit-syslog'))
-  await write('audit', { do: 'forward', syslog: null })
+export async function deleteAuditSyslog({ write }: EditContext): Promise<void> {
+  const deletion: RecordWrite = {
+    hash: 'audit-state',
+    field: 'syslog',
+    text: '',
+    requires: { is: 'existing' },
+  }
+  const { outcome } = await write({ records: [deletion, CLEAR_PROBLEM] })
+  if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-audit-syslog'))
 }
 
 function parseAuditSyslog(body: unknown): AuditSyslog {

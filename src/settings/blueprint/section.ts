@@ -3,6 +3,7 @@ import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { BLUEPRINT_FIELD } from '../../store/settings/read.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../framework/configuration.ts'
+import type { RecordWrite } from '../framework/configuration-edit.ts'
 import { validateField } from '../framework/field-errors.ts'
 import {
   type EditContext,
@@ -12,7 +13,6 @@ import {
   refuse,
   type Section,
   type StoredHash,
-  toFieldCall,
 } from '../framework/server/section.ts'
 import { parsePtmOptions } from './formats/ptm-options.ts'
 import { findCableNameProblem } from './parse.ts'
@@ -112,11 +112,11 @@ function listSharedPorts({ after, listChanged }: PlanContext): Problem[] {
   })
 }
 
-/** Returns the text to store, which is empty for no blueprint. Throws ApiError if it is too large. */
-function serializeBlueprint(cables: readonly ExpectedCable[]): string {
+/** No cables delete the blueprint. Throws ApiError if it is too large. */
+function toBlueprintWrite(cables: readonly ExpectedCable[]): RecordWrite {
   const text = cables.length > 0 ? JSON.stringify(cables) : ''
   if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
-  return text
+  return { hash: 'blueprint', field: BLUEPRINT_FIELD, text }
 }
 
 export const blueprintSection: Section<string> = {
@@ -134,7 +134,7 @@ export const blueprintSection: Section<string> = {
     const kept = new Map(readCables(stored(blueprintSection)).map((cable) => [toName(cable), cable]))
     for (const name of listChanged(blueprintSection)) kept.delete(name)
     const cables = [...after(blueprintSection)].map(([name, peer]) => kept.get(name) ?? toCable(name, peer))
-    return [toFieldCall('blueprint', BLUEPRINT_FIELD, serializeBlueprint(cables))]
+    return [toBlueprintWrite(cables)]
   },
 }
 
@@ -143,5 +143,5 @@ export async function replaceBlueprint(
   { write }: EditContext,
   cables: readonly ExpectedCable[],
 ): Promise<void> {
-  await write('checkInput', { hash: 'blueprint', field: BLUEPRINT_FIELD, text: serializeBlueprint(cables) })
+  await write({ records: [toBlueprintWrite(cables)] })
 }

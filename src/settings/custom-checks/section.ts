@@ -72,7 +72,7 @@ export class CustomCheckPublisher {
     const name = formatCustomChecksField(this.deps.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
     if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return Infinity
-    await editSection(this.deps, ({ write }) => write('checkInput', { hash: 'checks', field: name, text }))
+    await editSection(this.deps, ({ write }) => write({ records: [{ hash: 'checks', field: name, text }] }))
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
     for (const line of (await this.readCoverage(checks)).flatMap(listProblems)) this.log.warning(line)
     return Infinity

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'
-import type { FunctionCall } from '../framework/configuration-edit.ts'
+import { type RecordWrite, toRecordWrite } from '../framework/configuration-edit.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
 import {
@@ -14,7 +14,6 @@ import {
   parseRecords,
   refuse,
   type Section,
-  toRecordCall,
 } from '../framework/server/section.ts'
 import { type Credential, type Login, MAX_CREDENTIALS } from './credential.ts'
 import { toHeldDevice } from './device-hold.ts'
@@ -265,29 +264,26 @@ export const listHeldDevices = (context: PlanContext): HeldDevice[] =>
 export const chooseLaterTime = (now: number, records: readonly (NamedSettingRecord | undefined)[]): number =>
   records.reduce((latest, record) => Math.max(latest, (record?.created ?? 0) + 1), now)
 
-function writeDevices(context: PlanContext): FunctionCall[] {
-  const { stored, after, listChanged, by, now } = context
+function writeDevices(context: PlanContext): RecordWrite[] {
+  const { stored, before, after, listChanged, by, now } = context
   const records = [credentialsSection, devicesSection].flatMap((section) => [
     ...parseRecords<NamedSettingRecord>(stored(section)).values(),
   ])
   const created = chooseLaterTime(now, records)
-  const credentials = listChanged(credentialsSection).map((name): FunctionCall => {
+  const credentials = listChanged(credentialsSection).map((name) => {
     const entry = after(credentialsSection).get(name)
-    if (!entry) return ['netq_del_credential', name, 'unused']
-    // The plan is within the limit, but its deletions may come last.
-    return [
-      'netq_put_credential',
-      JSON.stringify({ name, created, by, login: toLogin(entry) }),
-      `${2 * MAX_CREDENTIALS}`,
-      'planned',
-    ]
+    return toRecordWrite('credentials', name, entry && { name, created, by, login: toLogin(entry) })
   })
-  const devices = planDevices(context).map(({ isSecretWithheld: _, ...device }) =>
-    toRecordCall('devices', device.name, { ...device, created: created + 1 }),
+  // The plan's guards cover the other devices and the credentials, but not the agents.
+  const devices = planDevices(context).map(
+    ({ isSecretWithheld: _, ...device }): RecordWrite => ({
+      ...toRecordWrite('devices', device.name, { ...device, created: created + 1 }),
+      ...(!before(devicesSection).has(device.name) && { requires: { is: 'no-agent' } }),
+    }),
   )
   const deletions = listChanged(devicesSection)
     .filter((name) => !after(devicesSection).has(name))
-    .map((name): FunctionCall => ['netq_del_device', name])
+    .map((name) => toRecordWrite('devices', name, undefined))
   return [...credentials, ...devices, ...deletions]
 }
 
@@ -311,6 +307,6 @@ export const profilesSection: Section<Profile> = {
   write: ({ listChanged, after, now, by }) =>
     listChanged(profilesSection).map((name) => {
       const profile = after(profilesSection).get(name)
-      return toRecordCall('profiles', name, profile && { name, created: now, by, profile })
+      return toRecordWrite('profiles', name, profile && { name, created: now, by, profile })
     }),
 }

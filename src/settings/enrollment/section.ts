@@ -2,27 +2,28 @@
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../store/settings/tokens.ts'
+import { buildAddEdit, buildDeleteEdit } from '../framework/registry.ts'
 import { editSection } from '../framework/server/edit-loop.ts'
 import type { SettingsDeps } from '../framework/server/named-settings.ts'
 import type { ScalarSettingHooks } from '../framework/server/section.ts'
 import type { EnrollmentToken } from './schema.ts'
 import { fetchEnrollmentView } from './server/status.ts'
 
+const TOKEN_STORAGE = { key: 'enrollment-tokens', maxRecords: 100 }
+
 export const enrollmentHooks: ScalarSettingHooks = { name: 'enrollment', fetchView: fetchEnrollmentView }
 
 /** Stores a token's digest, and returns the token. */
 export async function createEnrollmentToken(deps: SettingsDeps, token: EnrollmentToken): Promise<string> {
   const text = generateEnrollmentToken()
-  const digest = hashEnrollmentToken(text)
-  const { outcome } = await editSection(deps, ({ write }) =>
-    write('enrollment', { do: 'add', digest, token }),
-  )
+  const edit = buildAddEdit(TOKEN_STORAGE, token, hashEnrollmentToken(text))
+  const { outcome } = await editSection(deps, ({ write }) => write(edit))
   if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name: token.name }))
   if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
   return text
 }
 
 export async function deleteEnrollmentToken(deps: SettingsDeps, name: string): Promise<void> {
-  const { outcome } = await editSection(deps, ({ write }) => write('enrollment', { do: 'del', name }))
+  const { outcome } = await editSection(deps, ({ write }) => write(buildDeleteEdit(TOKEN_STORAGE, name)))
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
 }

@@ -24,10 +24,6 @@ export const namedRecordSchema = z.object({
   by: safeTextSchema,
 })
 
-/** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
-export const editOutcomeSchema = z.enum(['OK', 'TAKEN', 'UNKNOWN', 'FULL'])
-export type SettingEditOutcome = z.infer<typeof editOutcomeSchema>
-
 type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
 
 /** Declares how the named records of a replicated setting are stored and forwarded to the master. */
@@ -59,7 +55,7 @@ export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> 
 
 /**
  * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
- * routes, peer messages and access rules all derive from this declaration, once index.ts lists it.
+ * routes and access rules all derive from this declaration, once index.ts lists it.
  */
 export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord>
   extends SettingStorage<T> {

@@ -1,6 +1,6 @@
-import { z } from 'zod'
 import { changeSetting } from '../../detect/definitions/change-gate/storage.ts'
 import { storedSettings } from '../generated/stored-settings.ts'
+import { type ConfigurationEdit, toRecordWrite } from './configuration-edit.ts'
 import type {
   NamedSettingDefinition,
   NamedSettingRecord,
@@ -21,32 +21,14 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = LISTED_SETTINGS
   (setting): setting is NamedSettingDefinition => 'parseRequest' in setting,
 )
 
-/** The largest record is a change with its report. */
-const MAX_RECORD_CHARS = 250_000
-
-/** An edit of one record. `key` is that of its setting. */
-export type NamedSettingEdit = { readonly key: string } & (
-  | {
-      readonly do: 'add'
-      readonly record: NamedSettingRecord
-      /** The SHA-256 of a new API token, in hex. */
-      readonly digest?: string
-    }
-  | {
-      readonly do: 'replace'
-      readonly record: NamedSettingRecord
-      /** The JSON text of the record to replace, or '' if none is stored. */
-      readonly previous: string
-    }
-  | { readonly do: 'del'; readonly name: string }
-)
-
+/** @param digest of a new token, under which its record is stored */
 export function buildAddEdit<T extends NamedSettingRecord>(
-  { key }: SettingStorage<T>,
+  { key, maxRecords }: Pick<SettingStorage<T>, 'key' | 'maxRecords'>,
   record: T,
   digest?: string,
-): NamedSettingEdit {
-  return { key, do: 'add', record, ...(digest !== undefined && { digest }) }
+): ConfigurationEdit {
+  const write = toRecordWrite(key, digest ?? record.name, record)
+  return { records: [{ ...write, requires: { is: 'free-name', maxRecords } }] }
 }
 
 /** The master applies this edit only if it still has `previous`, so that no concurrent change is lost. */
@@ -54,30 +36,12 @@ export function buildReplaceEdit<T extends NamedSettingRecord>(
   { key }: SettingStorage<T>,
   record: T,
   previous: T | undefined,
-): NamedSettingEdit {
-  return { key, do: 'replace', record, previous: previous ? JSON.stringify(previous) : '' }
+): ConfigurationEdit {
+  const requires = { is: 'unchanged', previous: previous ? JSON.stringify(previous) : '' } as const
+  return { records: [{ ...toRecordWrite(key, record.name, record), requires }] }
 }
 
-export function buildDeleteEdit({ key }: SettingStorage, name: string): NamedSettingEdit {
-  return { key, do: 'del', name }
+/** The master finds the record, so a token can be revoked through a replica that has not received it. */
+export function buildDeleteEdit({ key }: Pick<SettingStorage, 'key'>, name: string): ConfigurationEdit {
+  return { records: [{ hash: key, field: name, text: '', requires: { is: 'known-name' } }] }
 }
-
-function listEditSchemas({ key, schema: record, hasToken }: SettingStorage): z.ZodType[] {
-  const edit = z.object({ key: z.literal(key) })
-  const digest = hasToken ? { digest: z.string().regex(/^[0-9a-f]{64}$/) } : {}
-  const replace = edit.extend({
-    do: z.literal('replace'),
-    record,
-    previous: z.string().max(MAX_RECORD_CHARS),
-  })
-  return [
-    edit.extend({ do: z.literal('add'), record, ...digest }),
-    edit.extend({ do: z.literal('del'), name: z.string().max(100) }),
-    // A token's record is stored under its digest, where a replacement by name would not find it.
-    ...(hasToken ? [] : [replace]),
-  ]
-}
-
-export const namedSettingEditSchema = z.union(
-  STORED_SETTINGS.flatMap(listEditSchemas),
-) as z.ZodType<NamedSettingEdit>

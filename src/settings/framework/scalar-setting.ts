@@ -40,12 +40,11 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
 type SetRoute<V extends string> = AdminRoute & { schema(zod: Zod): ZodType<V> }
 
 /**
- * A replicated setting that has one of a few values. Its commands, routes, access rule, audit name, peer
- * call, Redis function and reference entry derive from this, once index.ts lists its directory.
+ * A replicated setting that has one of a few values. Its commands, routes, access rule, audit name and
+ * reference entry derive from this, once index.ts lists its directory.
  */
 export interface ScalarSetting<V extends string = string, Name extends string = string>
   extends ScalarSettingDeclaration<V, Name> {
-  readonly redisFunction: string
   readonly routes: { readonly set: SetRoute<V>; readonly show: AdminRoute }
 }
 
@@ -66,7 +65,7 @@ export function defineScalarSetting<const V extends string, const Name extends s
       : { code: 'bad-setting', facts: { setting: name, known: values } },
   }
   const show: AdminRoute = { path: `/v1/${name}/show`, role: 'reader' }
-  return { ...declaration, redisFunction: `netq_${name.replaceAll('-', '_')}`, routes: { set, show } }
+  return { ...declaration, routes: { set, show } }
 }
 
 /** Returns the command that sets `value`, or without one, a name for all the commands that set a value. */

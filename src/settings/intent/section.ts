@@ -5,6 +5,7 @@ import { isJsonObject } from '../../base/text/parse/json.ts'
 import { readIntent } from '../../store/settings/read.ts'
 import { devicesSection } from '../devices/section.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../framework/configuration.ts'
+import { toRecordWrite } from '../framework/configuration-edit.ts'
 import { objectNameSchema } from '../framework/server/field-schemas.ts'
 import {
   type EditContext,
@@ -13,7 +14,6 @@ import {
   type PlanContext,
   type Section,
   type StoredHash,
-  toRecordCall,
 } from '../framework/server/section.ts'
 import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from './schema.ts'
 import { intentRuleSchema, listPortDoubts } from './server/intent-file.ts'
@@ -73,7 +73,7 @@ export const intentSection: Section<Fields> = {
     const rules = [...after(intentSection)].map(
       ([name, value]) => kept.get(name) ?? { name, ...intentRuleSchema.parse(value) },
     )
-    return [toRecordCall('intent', 'rules', rules.length > 0 ? dateRules(rules, previous, now) : undefined)]
+    return [toRecordWrite('intent', 'rules', rules.length > 0 ? dateRules(rules, previous, now) : undefined)]
   },
 }
 
@@ -93,8 +93,7 @@ export async function replaceIntent(
   { openStore, write }: EditContext,
   rules: readonly IntentRule[],
 ): Promise<void> {
-  if (rules.length === 0) return void (await write('intent', { text: '' }))
-  const dated = JSON.stringify(dateRules(rules, await readIntent(await openStore()), Date.now()))
-  // The master's size limit also counts the start times, which are optional.
-  await write('intent', { text: dated.length > MAX_CHECK_INPUT_CHARS ? JSON.stringify(rules) : dated })
+  const dated =
+    rules.length > 0 ? dateRules(rules, await readIntent(await openStore()), Date.now()) : undefined
+  await write({ records: [toRecordWrite('intent', 'rules', dated)] })
 }

@@ -4,7 +4,7 @@ import type { CommandResult } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { Labels } from '../../base/text/net/labels.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
-import type { FunctionCall } from '../framework/configuration-edit.ts'
+import type { RecordWrite } from '../framework/configuration-edit.ts'
 import {
   EditConflictError,
   type EditContext,
@@ -15,19 +15,22 @@ import type { EditedLabels } from './edit.ts'
 import { describeLabeledName, describeLabels } from './routes.ts'
 import { MAX_STORED_LABEL_CHARS, type StoredLabels } from './schema.ts'
 
-/** Throws ApiError if the labels are too large to store. */
-function serializeLabels(labels: StoredLabels): string {
+/** Replaces all labels if `previous` is still their revision. Throws ApiError if they are too large. */
+function toLabelWrites(labels: StoredLabels, previous: string): RecordWrite[] {
   const text = JSON.stringify(labels)
   if (text.length > MAX_STORED_LABEL_CHARS) throw new ApiError(apiErrors.create('large-labels'))
-  return text
+  return [
+    { hash: 'labels', field: 'revision', text: randomUUID(), requires: { is: 'unchanged', previous } },
+    { hash: 'labels', field: 'text', text },
+  ]
 }
 
-function writeLabels({ stored, after }: PlanContext): FunctionCall[] {
-  const text = serializeLabels({
+function writeLabels({ stored, after }: PlanContext): RecordWrite[] {
+  const labels = {
     cli: Object.fromEntries(after(labelsSection)),
     ansible: Object.fromEntries(after(importedLabelsSection)),
-  })
-  return [['netq_labels', stored(labelsSection).revision ?? '', randomUUID(), text]]
+  }
+  return toLabelWrites(labels, stored(labelsSection).revision ?? '')
 }
 
 const defineSection = (key: string, source: keyof StoredLabels, summary: string): Section<Labels> => ({
@@ -54,8 +57,7 @@ export async function changeLabels(
 ): Promise<readonly CommandResult[]> {
   const current = await readStoredLabels(await openStore())
   const { stored, results } = await change(current.stored)
-  const replacement = { previous: current.revision, revision: randomUUID(), text: serializeLabels(stored) }
-  if ((await write('labels', replacement)).outcome !== 'OK')
+  if ((await write({ records: toLabelWrites(stored, current.revision) })).outcome !== 'OK')
     throw new EditConflictError(apiErrors.create('labels-changed'))
   return results
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
-import type { FunctionCall } from '../framework/configuration-edit.ts'
+import type { RecordWrite } from '../framework/configuration-edit.ts'
 import type { EditContext, Objects, PlanContext, Section } from '../framework/server/section.ts'
 import {
   LIMIT_DEFINITIONS,
@@ -69,13 +69,15 @@ export const limitsSection: Section<number> = {
   write: writeLimits,
 }
 
-function writeLimits({ after, listChanged }: PlanContext): FunctionCall[] {
-  return LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map(
-    (limit): FunctionCall => [
-      'netq_limit',
-      toLimitHashField(limit),
-      String(after(limitsSection).get(toLimitKey(limit)) ?? ''),
-    ],
+function toLimitWrite(limit: LimitEdit, amount: number | undefined): RecordWrite {
+  // Unless it is stored, audit-days follows history-days, which may be shorter than its default.
+  const reset = limit.name === 'audit-days' ? LIMIT_DEFINITIONS[limit.name].amount : ''
+  return { hash: 'limits', field: toLimitHashField(limit), text: String(amount ?? reset) }
+}
+
+function writeLimits({ after, listChanged }: PlanContext): RecordWrite[] {
+  return LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map((limit) =>
+    toLimitWrite(limit, after(limitsSection).get(toLimitKey(limit))),
   )
 }
 
@@ -102,5 +104,5 @@ function requireLimitTable(limit: LimitName, requested: unknown): string {
 
 /** Overrides a limit or, without an amount, restores its default. */
 export async function setLimit({ write }: EditContext, edit: LimitEdit): Promise<void> {
-  await write('limit', edit)
+  await write({ records: [toLimitWrite(edit, edit.amount)] })
 }

@@ -1,10 +1,9 @@
 import { z } from 'zod'
 import type { NotifierSection } from '../../base/config/yaml-validation.ts'
-import { listReceivers } from '../../notifier/channels/index.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
-import { serializeSections } from '../../notifier/store/settings-sync.ts'
+import { parseReceiverNames, serializeSections } from '../../notifier/store/settings-sync.ts'
 import { isSecretReference } from '../framework/configuration.ts'
-import type { FunctionCall } from '../framework/configuration-edit.ts'
+import type { RecordWrite } from '../framework/configuration-edit.ts'
 import {
   type Fields,
   omitEmpty,
@@ -34,7 +33,7 @@ const readEntries = (hash: StoredHash, key: NotifierSection): Map<string, Fields
 
 const hasProxyPassword = (proxy: unknown): boolean => String(proxy).includes('@') || isSecretReference(proxy)
 
-async function writeNotifier({ stored, after, listChanged }: PlanContext): Promise<FunctionCall[]> {
+async function writeNotifier({ stored, after, listChanged }: PlanContext): Promise<RecordWrite[]> {
   const replace = (section: Section, key: NotifierSection, value: unknown) =>
     listChanged(section).length > 0 && { [key]: after(section).size > 0 ? value : undefined }
   const edited = {
@@ -43,10 +42,21 @@ async function writeNotifier({ stored, after, listChanged }: PlanContext): Promi
     ...replace(channelsSection, 'notifier-integrations', [...after(channelsSection).values()]),
     ...replace(filtersSection, 'notifier-filters', [...after(filtersSection).values()]),
   }
-  const { sections, settings } = await parseNotifierSections(JSON.stringify(edited), 'the notifier settings')
-  const receivers = listReceivers(settings).map(({ name }) => name)
+  const { sections } = await parseNotifierSections(JSON.stringify(edited), 'the notifier settings')
+  return toNotifierWrites(Number(stored(notifierSection).version ?? 0), serializeSections(sections))
+}
+
+/** Replaces the notifier's settings if they are still at `version`. Throws ConfigError if invalid. */
+export async function toNotifierWrites(version: number, text: string): Promise<RecordWrite[]> {
+  const previous = version === 0 ? '' : String(version)
   return [
-    ['netq_settings', stored(notifierSection).version ?? '0', serializeSections(sections), ...receivers],
+    {
+      hash: 'settings',
+      field: 'version',
+      text: String(version + 1),
+      requires: { is: 'unchanged', previous },
+    },
+    { hash: 'settings', field: 'text', text, receivers: await parseReceiverNames(text) },
   ]
 }
 

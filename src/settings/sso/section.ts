@@ -63,7 +63,6 @@ export async function setSso(
 }
 
 export async function deleteSso(context: EditContext): Promise<void> {
-  const previous = await readNamedRecord(await context.openStore(), ssoSetting, SSO_RECORD_NAME)
-  if (!previous || !(await deleteRecord(context, ssoSetting, SSO_RECORD_NAME)))
+  if (!(await deleteRecord(context, ssoSetting, SSO_RECORD_NAME)))
     throw new ApiError(apiErrors.create('no-sso'))
 }

@@ -9,6 +9,7 @@ import { parseDuration } from '../../base/text/parse/time.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { devicesSection } from '../devices/section.ts'
+import { toRecordWrite } from '../framework/configuration-edit.ts'
 import { validateField } from '../framework/field-errors.ts'
 import { buildAddEdit } from '../framework/registry.ts'
 import { describeChoice, describeText, objectNameSchema } from '../framework/server/field-schemas.ts'
@@ -22,7 +23,6 @@ import {
   parseRecords,
   refuse,
   type Section,
-  toRecordCall,
 } from '../framework/server/section.ts'
 import { channelsSection } from '../notifier/section.ts'
 import { findDefaultRule, withDefaultRules } from './defaults.ts'
@@ -107,7 +107,7 @@ export const thresholdsSection: Section<Entry> = {
       const suppression = suppressedUntil > context.now && { suppressedAt, suppressedUntil }
       const isStored = entry && (suppression || !isDeepStrictEqual(entry, DEFAULTS.get(name)))
       const rule = isStored ? { ...toRule(entry, name, context), ...suppression } : undefined
-      return toRecordCall(thresholdSetting.key, name, rule)
+      return toRecordWrite(thresholdSetting.key, name, rule)
     })
   },
 }
@@ -141,7 +141,7 @@ export async function addRule(
     const rule = createRule({ name, created: Date.now(), by }, event, request, hasDevices)
     const { outcome } = findDefaultRule(name)
       ? { outcome: 'TAKEN' }
-      : await context.write('named', buildAddEdit(thresholdSetting, rule))
+      : await context.write(buildAddEdit(thresholdSetting, rule))
     if (outcome === 'OK') return rule
     if (outcome !== 'TAKEN') throw new ApiError(apiErrors.create('many-tcas'))
     if (request.name !== undefined) throw new ApiError(apiErrors.create('tca-taken', { name }))

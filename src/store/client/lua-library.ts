@@ -23,7 +23,6 @@ import decommission from '../lua/decommission.lua'
 import deviceHolds from '../lua/device-holds.lua'
 import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
-import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
 import loginRequests from '../lua/login-requests.lua'
 import logins from '../lua/logins.lua'
@@ -41,6 +40,7 @@ import revocation from '../lua/revocation.lua'
 import samples from '../lua/samples.lua'
 import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
+import tokenUse from '../lua/token-use.lua'
 import { buildStoreKeys, isUnmigrated, STORE_FORMAT_VERSION } from './keys.ts'
 
 export type RedisCommand = readonly [name: string, ...args: string[]]
@@ -54,10 +54,9 @@ const LUA_MODULES = [
   toBlock([lostChanges, batch].join('\n')),
   ...[toBlock(cluster), toBlock(migrateHostnames), toBlock(audit), deviceHolds],
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
-  toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, configuration, enrollment, loginRequests, revocation, probes, pollers].map(
-    toBlock,
-  ),
+  toBlock([baseline, decommission, rename].join('\n')),
+  toBlock([configuration, settings, devices].join('\n')),
+  ...[alerts, tokenUse, enrollment, loginRequests, revocation, probes, pollers].map(toBlock),
   ...[cableBalances, migrateAcceptance].map(toBlock),
 ]
 
@@ -75,8 +74,7 @@ export function buildLuaLibrary(prefix: string): string {
   const tableNames = tables.map(({ name }) => `'${name}'`)
   const documentLimits = Object.entries(MAX_DOCUMENT_BYTES).map(([kind, bytes]) => `${kind} = ${bytes}`)
   const scalarSettings = SCALAR_SETTINGS.map(
-    ({ redisFunction, name, initial = '' }) =>
-      `{ name = '${redisFunction}', field = '${name}', initial = '${initial}' }`,
+    ({ name, initial = '' }) => `{ field = '${name}', initial = '${initial}' }`,
   )
   const values: Readonly<Record<string, string>> = {
     PREFIX: prefix,

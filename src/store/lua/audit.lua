@@ -51,7 +51,7 @@ local function expire_audit(_, args)
 end
 
 -- netq_audit_state [field text]...
--- Sets the syslog server and the progress of forwarding. Empty text deletes the field.
+-- Sets the progress of forwarding. Empty text deletes the field.
 local function set_audit_state(_, args)
   for i = 1, #args, 2 do
     if args[i + 1] == '' then call('HDEL', AUDIT_STATE, args[i]) else call('HSET', AUDIT_STATE, args[i], args[i + 1]) end

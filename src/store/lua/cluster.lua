@@ -1,8 +1,8 @@
--- The master's heartbeat, the cluster membership and the scalar settings. Called by cts-auth.
+-- The master's heartbeat and the cluster membership. Called by cts-auth.
 
 -- The version of the key layout (store/migrations).
 local FORMAT_VERSION = '@FORMAT@'
--- The function name, field and initial value of each setting in settings/framework/scalar-settings.ts.
+-- The field and initial value of each setting in settings/framework/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...
@@ -118,24 +118,6 @@ end
 local function publish_pins(_, args)
   call('HSET', CONTROL .. 'cluster', 'certificates', args[1])
   return 'OK'
-end
-
--- What else changes with a setting.
-local SIDE_EFFECTS = {
-  netq_probes = function(value) if value ~= 'on' then call('UNLINK', CONTROL .. 'probes') end end,
-}
-
--- netq_<setting> value
--- Stores the value of a scalar setting, which cts-auth has validated.
-for i = 1, #SCALAR_SETTINGS do
-  local setting = SCALAR_SETTINGS[i]
-  register_for_servers(setting.name, function(_, args)
-    -- A restore keeps an operator's choice.
-    call('HSET', CONTROL .. 'cluster', setting.field, args[1], setting.field .. '-chosen', '1')
-    if SIDE_EFFECTS[setting.name] then SIDE_EFFECTS[setting.name](args[1]) end
-    announce_scalars()
-    return 'OK'
-  end, 'allow-oom')
 end
 
 register_for_servers('netq_vouch', publish_pins, 'allow-oom')

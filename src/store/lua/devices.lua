@@ -1,5 +1,4 @@
--- Devices without an agent, and their credentials. Called by cts-auth on the master. Each function returns
--- a list: the outcome, then the names of the devices that are in the way or held.
+-- The preconditions and side effects of devices without an agent and their credentials, for netq_configure.
 
 local DEVICES, CREDENTIALS = CONTROL .. 'devices', CONTROL .. 'credentials'
 
@@ -10,11 +9,6 @@ local function find_devices(field, value)
     if find(record, text, 1, true) then found[#found + 1] = decode(record) end
   end
   return found
-end
-
-local function put_record(hash, name, record, max_records)
-  if call('HEXISTS', hash, name) == 0 and call('HLEN', hash) >= tonumber(max_records) then return 'FULL' end
-  return call('HSET', hash, name, record) == 1 and 'ADDED' or 'UPDATED'
 end
 
 -- Forgets the login attempts of a credential, except those of the version that was added at `created`.
@@ -34,73 +28,62 @@ local function find_users(credential)
   return users
 end
 
--- netq_put_credential record max-records [planned]
--- Returns ADDED, UPDATED or FULL, and the devices that use the credential and are now held. With `planned`,
--- the caller holds them itself.
-local function put_credential(_, args)
-  local credential = decode(args[1])
-  forget_attempts(credential.name, credential.created)
-  local is_new_login = not is_same_login(call('HGET', CREDENTIALS, credential.name), args[1])
-  local reply = { put_record(CREDENTIALS, credential.name, args[1], args[2]) }
-  if args[3] or reply[1] == 'FULL' then return reply end
-  for _, device in ipairs(find_users(credential.name)) do
-    if is_new_login then hold_token_device(DEVICES, device) end
-    if device.isHeld then reply[#reply + 1] = device.name end
-  end
-  return reply
+PRECONDITIONS['unused-credential'] = function(key, record)
+  local refusal = { 'USED' }
+  for _, device in ipairs(find_users(record.field)) do refusal[#refusal + 1] = device.name end
+  if #refusal > 1 then return refusal end
+  return PRECONDITIONS.existing(key, record)
 end
 
--- netq_del_credential name [unused]
--- Returns DELETED, UNKNOWN or USED. With `unused`, the caller has searched the devices.
-local function delete_credential(_, args)
-  local reply = { 'USED' }
-  for _, device in ipairs(args[2] and {} or find_users(args[1])) do reply[#reply + 1] = device.name end
-  if #reply > 1 then return reply end
-  forget_attempts(args[1])
-  return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }
+PRECONDITIONS['no-agent'] = function(_, record)
+  if is_agent_name(record.field) then return { 'TAKEN' } end
 end
 
--- netq_put_device record max-records may-move [replaces]
--- Stores a device and reserves its hostname. Returns ADDED, UPDATED, FULL, NOCREDENTIAL, AGENT (the name is
--- an agent's), ADDRESS (another device has this address and port), NAME (the device of this name has
--- another address or port, and may-move is not 1) or CHANGED (`replaces` is not the time of the stored
--- record, or 0 without one: the caller has not seen the fingerprint that it would overwrite).
-local function put_device(_, args)
-  local device = decode(args[1])
-  local name = device.name
+-- Refuses with NOCREDENTIAL, AGENT (the name is an agent's), ADDRESS (another device has this address and
+-- port), NAME (the device of this name has another address or port, and may not move), CHANGED (`replaces` is
+-- not the time of the stored record, or 0 without one: the caller has not seen the fingerprint that it would
+-- overwrite) or FULL.
+PRECONDITIONS['valid-device'] = function(key, record, requires)
+  local device = decode(record.text)
   for _, credential in ipairs({ device.credential, device.jumpCredential }) do
     if call('HEXISTS', CREDENTIALS, credential) == 0 then return { 'NOCREDENTIAL' } end
   end
-  if is_agent_name(name) then return { 'AGENT' } end
+  if is_agent_name(device.name) then return { 'AGENT' } end
   local is_in_place = false
   for _, other in ipairs(find_devices('address', device.address)) do
     if other.port == device.port then
-      if other.name ~= name then return { 'ADDRESS', other.name } end
+      if other.name ~= device.name then return { 'ADDRESS', other.name } end
       is_in_place = true
     end
   end
-  if not is_in_place and args[3] ~= '1' and call('HEXISTS', DEVICES, name) == 1 then return { 'NAME' } end
-  local replaces, stored = tonumber(args[4] or ''), call('HGET', DEVICES, name)
-  if replaces and replaces ~= (stored and decode(stored).created or 0) then return { 'CHANGED' } end
-  local outcome = put_record(DEVICES, name, args[1], args[2])
-  if outcome ~= 'FULL' then call('HSET', OWNERS, name, POLLED_OWNER) end
-  return { outcome }
+  local stored = call('HGET', key, device.name)
+  if stored and not is_in_place and not requires.mayMove then return { 'NAME' } end
+  if requires.replaces and requires.replaces ~= (stored and decode(stored).created or 0) then return { 'CHANGED' } end
+  return PRECONDITIONS['within-limit'](key, record, requires)
 end
 
--- netq_del_device name
--- Deletes the record. The master's assigner then removes the node. Returns DELETED or UNKNOWN.
-local function delete_device(_, args)
-  local name = args[1]
-  if call('HDEL', DEVICES, name) == 0 then return { 'UNKNOWN' } end
-  -- The assigner does not know a device that it has never assigned.
-  if call('HEXISTS', DATA .. 'assignments', name) == 0 and call('SISMEMBER', DATA .. 'hosts', name) == 0
-    and call('HGET', OWNERS, name) == POLLED_OWNER then
+-- With `holdsDevices`, it adds the devices that use the credential and are now held to the reply.
+function WRITERS.credentials(key, record, reply)
+  local previous = call('HGET', key, record.field)
+  forget_attempts(record.field, record.text ~= '' and decode(record.text).created or nil)
+  store_record(key, record)
+  if not record.holdsDevices then return end
+  local is_new_login = not is_same_login(previous, record.text)
+  for _, device in ipairs(find_users(record.field)) do
+    if is_new_login then hold_token_device(DEVICES, device) end
+    if device.isHeld then reply[#reply + 1] = device.name end
+  end
+end
+
+-- A device reserves its hostname. After a deletion, the master's assigner removes the node.
+function WRITERS.devices(key, record)
+  local name = record.field
+  store_record(key, record)
+  if is_agent_name(name) then return end
+  if record.text ~= '' then
+    call('HSET', OWNERS, name, POLLED_OWNER)
+  elseif call('HEXISTS', DATA .. 'assignments', name) == 0 and call('SISMEMBER', DATA .. 'hosts', name) == 0 then
+    -- The assigner does not know a device that it has never assigned.
     call('HDEL', OWNERS, name)
   end
-  return { 'DELETED' }
 end
-
-register_for_servers('netq_put_credential', put_credential, 'allow-oom')
-register_for_servers('netq_del_credential', delete_credential, 'allow-oom')
-register_for_servers('netq_put_device', put_device, 'allow-oom')
-register_for_servers('netq_del_device', delete_device, 'allow-oom')

@@ -313,17 +313,6 @@ function keep_audit_days(days)
   if days > read_history_days(CONTROL) then call('HSETNX', CONTROL .. 'limits', 'audit-days', int(days)) end
 end
 
--- netq_limit name amount
--- Overrides a limit. An empty amount restores the default.
-local function set_limit(_, args)
-  local history_days = read_history_days(CONTROL)
-  if args[2] == '' then call('HDEL', CONTROL .. 'limits', args[1])
-  else call('HSET', CONTROL .. 'limits', args[1], args[2]) end
-  keep_audit_days(history_days)
-  return 'OK'
-end
-
 register_for_servers('netq_tend', tend, 'allow-oom')
-register_for_servers('netq_limit', set_limit, 'allow-oom')
 
 end

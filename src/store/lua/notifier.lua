@@ -77,29 +77,6 @@ local function record_outage_notifications(_, args)
   return 'OK'
 end
 
--- netq_settings version text [integration]...
--- Saves the notifier's settings, and returns the new version. Fails with STALE unless `version`, on which the
--- edit is based, is the latest. A new integration starts at the current end of the log, and the cursor of a
--- removed one is deleted. Called on behalf of the server where the settings were edited.
-local function save_settings(_, args)
-  local version = call('HGET', CONTROL .. 'settings', 'version') or '0'
-  if version ~= args[1] then
-    return redis.error_reply('STALE the notifier settings were changed concurrently and are now at version ' .. version)
-  end
-  call('HSET', CONTROL .. 'settings', 'version', int(tonumber(version) + 1), 'text', args[2])
-  local integrations, cursors = {}, CONTROL .. 'cursors'
-  for i = 3, #args do integrations[args[i]] = true end
-  for _, name in ipairs(call('HKEYS', cursors)) do
-    -- The fields `<integration> backlog` and `<integration> duty` belong to the cursor.
-    if not integrations[match(name, '^[^ ]*')] then call('HDEL', cursors, name) end
-  end
-  local last = call('XREVRANGE', DATA .. 'log', '+', '-', 'COUNT', 1)[1]
-  for name in pairs(integrations) do
-    if not call('HGET', cursors, name) then call('HSET', cursors, name, last and last[1] or '0-0') end
-  end
-  return tonumber(version) + 1
-end
-
 -- netq_duty hash field expected record
 -- Replaces the record of a duty if it is still the expected one, and returns the record that is then stored.
 -- Any server's notifier may call it (notifier/duties).
@@ -137,4 +114,3 @@ register_for_servers('netq_observe', observe, 'allow-oom')
 register_for_servers('netq_acknowledge', acknowledge, 'allow-oom')
 register_for_servers('netq_notified', record_delivery, 'allow-oom')
 register_for_servers('netq_record', record_outage_notifications, 'allow-oom')
-register_for_servers('netq_settings', save_settings, 'allow-oom')

@@ -235,14 +235,10 @@ local function register(name, run, flag)
   }
 end
 
--- By name, so that netq_configure can run several as one change.
-local SERVER_FUNCTIONS = {}
-
 -- Registers a function that only servers may call. Any client on the network can call any function. Its
 -- writes would fail the ACL check, but the reads before them can be expensive (20 ms with 5,000 hosts, for a
 -- 35-byte request), so check first.
 local function register_for_servers(name, run, flag)
-  SERVER_FUNCTIONS[name] = run
   register(name, function(keys, args)
     if not redis.acl_check_cmd('HSET', CONTROL .. 'cursors', '', '') then
       return redis.error_reply('NOPERM only the servers may call ' .. name)

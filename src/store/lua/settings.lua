@@ -1,33 +1,35 @@
--- Named settings: API tokens, enrollment tokens, snapshots, suppressions, validations and threshold rules.
--- Called by cts-auth on the master.
+-- The preconditions and side effects of settings, for netq_configure. Those of devices are in devices.lua.
 
--- Per kind of setting. Operators could not keep track of more.
-local DEFAULT_MAX_RECORDS = 100
+function PRECONDITIONS.unchanged(key, record, requires)
+  if (call('HGET', key, record.field) or '') ~= requires.previous then return { 'TAKEN' } end
+end
 
--- netq_token <hash> add name field record [max-records]
--- netq_token <hash> del name
--- Adds or deletes a named JSON record in a setting's hash (settings/framework/registry.ts) or in
--- enrollment-tokens. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
--- FULL or UNKNOWN (no such name).
--- netq_token <hash> replace name record previous
--- Replaces a record if its text is still `previous`, which is empty for none. Returns OK, or otherwise TAKEN.
--- netq_token blueprint|checks|intent set field text
--- Replaces the blueprint, a server's custom checks or the intent. Empty text deletes the field.
-local function edit_setting(_, args)
-  local hash, action, name = CONTROL .. args[1], args[2], args[3]
-  if action == 'set' then
-    if args[4] == '' then call('HDEL', hash, name) else call('HSET', hash, name, args[4]) end
-    return 'OK'
+function PRECONDITIONS.existing(key, record)
+  if call('HEXISTS', key, record.field) == 0 then return { 'UNKNOWN' } end
+end
+
+PRECONDITIONS['within-limit'] = function(key, record, requires)
+  if call('HEXISTS', key, record.field) == 0 and call('HLEN', key) >= requires.maxRecords then return { 'FULL' } end
+end
+
+-- Replaces the name in `field` with the field that has the record, which for a token is its digest.
+PRECONDITIONS['known-name'] = function(key, record)
+  local fields = call('HGETALL', key)
+  for i = 1, #fields, 2 do
+    if decode(fields[i + 1]).name == record.field then
+      record.field = fields[i]
+      return
+    end
   end
-  if action == 'replace' then
-    if (call('HGET', hash, name) or '') ~= args[5] then return 'TAKEN' end
-    call('HSET', hash, name, args[4])
-    return 'OK'
-  end
-  local fields = call('HGETALL', hash)
-  -- An expired suppression or API token is kept until its name or its slot is needed.
-  local field, expired
+  return { 'UNKNOWN' }
+end
+
+-- An expired suppression or token is kept until its name or its slot is needed. This then sets `displaces`.
+PRECONDITIONS['free-name'] = function(key, record, requires)
+  local name = decode(record.text).name
+  local fields = call('HGETALL', key)
   local settled = now_ms() - max(0, unsettled_ms(now_ms()))
+  local field, expired
   for i = 1, #fields, 2 do
     local entry = decode(fields[i + 1])
     if entry.name == name then field = fields[i] end
@@ -35,39 +37,39 @@ local function edit_setting(_, args)
       expired = fields[i]
     end
   end
-  if action == 'del' then
-    if not field then return 'UNKNOWN' end
-    call('HDEL', hash, field)
-    return 'OK'
+  if field and field ~= expired then return { 'TAKEN' } end
+  if field or #fields >= 2 * requires.maxRecords then
+    if not expired then return { 'FULL' } end
+    record.displaces = expired
   end
-  if field and field ~= expired then return 'TAKEN' end
-  if field or #fields >= 2 * (tonumber(args[6]) or DEFAULT_MAX_RECORDS) then
-    if not expired then return 'FULL' end
-    call('HDEL', hash, expired)
-  end
-  call('HSET', hash, args[4], args[5])
-  return 'OK'
 end
 
-register_for_servers('netq_token', edit_setting, 'allow-oom')
-
--- netq_token_use uses
--- Stores the last use in the records of API tokens. `uses` is a JSON list of {name, created, at, address}.
--- Tokens that were deleted or have a later use are skipped, unless a wrong clock has put that in the future.
-local function record_token_use(_, args)
-  local hash, uses = CONTROL .. 'tokens', {}
-  for _, use in ipairs(decode(args[1])) do uses[use.name] = use end
-  local fields = call('HGETALL', hash)
-  for i = 1, #fields, 2 do
-    local token = decode(fields[i + 1])
-    local use = uses[token.name]
-    local last = type(token.lastUse) == 'table' and token.lastUse.at or 0
-    if use and use.created == token.created and (use.at > last or last > now_ms() + 60000) then
-      token.lastUse = { at = use.at, address = use.address }
-      call('HSET', hash, fields[i], cjson.encode(token))
-    end
-  end
-  return 'OK'
+-- The scalar settings.
+function WRITERS.cluster(key, record)
+  -- A restore keeps an operator's choice.
+  call('HSET', key, record.field, record.text, record.field .. '-chosen', '1')
+  if record.field == 'probes' and record.text ~= 'on' then call('UNLINK', CONTROL .. 'probes') end
+  announce_scalars()
 end
 
-register_for_servers('netq_token_use', record_token_use, 'allow-oom')
+function WRITERS.limits(key, record)
+  local history_days = read_history_days(CONTROL)
+  store_record(key, record)
+  keep_audit_days(history_days)
+end
+
+-- The notifier's settings. A new receiver starts at the current end of the log, and the cursor of a removed
+-- one is deleted.
+function WRITERS.settings(key, record)
+  store_record(key, record)
+  if not record.receivers then return end
+  local cursors = CONTROL .. 'cursors'
+  local is_listed = {}
+  for _, name in ipairs(record.receivers) do is_listed[name] = true end
+  for _, name in ipairs(call('HKEYS', cursors)) do
+    -- The fields `<receiver> backlog` and `<receiver> duty` belong to the cursor.
+    if not is_listed[match(name, '^[^ ]*')] then call('HDEL', cursors, name) end
+  end
+  local last = call('XREVRANGE', DATA .. 'log', '+', '-', 'COUNT', 1)[1]
+  for name in pairs(is_listed) do call('HSETNX', cursors, name, last and last[1] or '0-0') end
+end

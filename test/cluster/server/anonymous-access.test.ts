@@ -232,7 +232,7 @@ test('Redis refuses every function except those of ingest', async () => {
     const names = JSON.stringify(await admin.call('FUNCTION', 'LIST')).match(/netq_\w+/g)!
     const replies = new Map<string, string>()
     for (const name of names) replies.set(name, await anonymous.call('FCALL', name, 0).then(String, String))
-    expect(replies.get('netq_read_access')).toContain('NOPERM')
+    expect(replies.get('netq_configure')).toContain('NOPERM')
     const served = names.filter((name) => !replies.get(name)!.includes('NOPERM only the servers'))
     expect(served.sort()).toEqual([
       'netq_beat',

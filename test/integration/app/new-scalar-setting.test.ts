@@ -127,7 +127,7 @@ it('the master accepts the setting from a peer', async () => {
     state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
     return [loadOrCreateTlsIdentity(own), state] as const
   }
-  const writeSetting = vi.fn(async () => ({}))
+  const writeSetting = vi.fn(async () => ({ outcome: 'OK', hasReplaced: false, devices: [] }))
   const handlers = { log, candidates: () => [], writeSetting }
   const server = product.createPeerServer(...loadServer(master), handlers as never)
   onTestFinished(() => server.close())
@@ -135,8 +135,8 @@ it('the master accepts the setting from a peer', async () => {
   const client = new product.PeerClient(...loadServer(self), self, () => [])
   onTestFinished(() => client.close())
 
-  const edit = { name: 'night-mode', value: 'dark' }
-  await client.writeSetting(master, 'scalar', edit)
-  await expect(client.writeSetting(master, 'scalar', { ...edit, value: 'bright' })).rejects.toThrow()
-  expect(writeSetting.mock.calls).toEqual([['scalar', edit]])
+  const toEdit = (text: string) => ({ records: [{ hash: 'cluster', field: 'night-mode', text }] })
+  await client.writeSetting(master, 'configuration', toEdit('dark'))
+  await expect(client.writeSetting(master, 'configuration', toEdit('bright'))).rejects.toThrow()
+  expect(writeSetting.mock.calls).toEqual([['configuration', toEdit('dark')]])
 })

@@ -11,6 +11,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession, LoginPendingError } from '../../../src/store/ingest/session.ts'
 import { writeLoginEdit } from '../../../src/store/settings/logins.ts'
 import { startStore } from '../../support/redis.ts'
+import { setScalar } from '../../support/setting-edits.ts'
 import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -89,7 +90,7 @@ beforeAll(async () => {
   await admin.hset(keys.owners, '* ~*', 'a'.repeat(40))
   await admin.hset(keys.logins, '* ~*', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
   await admin.hset(keys.logins, 'secretless', `${'a'.repeat(40)} ${deriveAgentLogin('x').verifiers}`)
-  await call('netq_enrollment', 'approve')
+  await setScalar(admin, 'enrollment', 'approve')
 })
 afterAll(() => store.stop())
 
@@ -238,8 +239,8 @@ test('under open enrollment, a decommissioned host that returns is watched, but 
   await enroll('returning')
   await admin.hset(keys.agent('returning'), 'seen', 1)
   expect(await call('netq_decommission', 'returning')).toBe('OK')
-  await call('netq_enrollment', 'open')
-  onTestFinished(async () => void (await call('netq_enrollment', 'approve')))
+  await setScalar(admin, 'enrollment', 'open')
+  onTestFinished(async () => void (await setScalar(admin, 'enrollment', 'approve')))
   await admin.hset(keys.control('enrollment-tokens'), hash('sha1', 'valid'), '{}')
   const credentials = { secret: toSecret('returning'), token: 'valid' }
   const connect = () =>
@@ -275,8 +276,8 @@ test('a host is renamed although its agent rotates its secret at the same time',
   const secret = toSecret('before')
   const nextSecret = toSecret('next')
   await enroll('before')
-  await call('netq_enrollment', 'open')
-  onTestFinished(async () => void (await call('netq_enrollment', 'approve')))
+  await setScalar(admin, 'enrollment', 'open')
+  onTestFinished(async () => void (await setScalar(admin, 'enrollment', 'approve')))
   const ask = () => askForLogin('after', 'a', secret, 'before', nextSecret)
   expect(await ask()).toEqual({ refusal: expect.stringMatching(/^RENAMING/) })
   expect(await call('netq_rename', 'before', 'after', '', '', '', '')).toBe('OK')

@@ -25,6 +25,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { startStore } from '../../support/redis.ts'
+import { createSingleServer } from '../../support/setting-edits.ts'
 import { until } from '../../support/until.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
@@ -56,6 +57,7 @@ beforeAll(async () => {
     services: { running: async () => undefined },
     view: async () => ({ formed: false }),
     master: async () => createLocalMasterStore(store, async () => {}),
+    cluster: createSingleServer(redis),
     editSettings: (edit) => editNotifierSettings(deps, edit),
     resolvePerson: () => 'root',
   } as never

@@ -67,7 +67,7 @@ export async function writeSettingLocally<K extends SettingKind>(
   const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, encrypted)
   if (!isRefusal(result)) await deps.flusher.commit()
   // The control loop applies some scalar settings to Redis and Sentinel.
-  if (kind === 'scalar') deps.controller.wakeUp()
+  if ('records' in edit && edit.records.some(({ hash }) => hash === 'cluster')) deps.controller.wakeUp()
   return result
 }
 

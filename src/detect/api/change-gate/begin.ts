@@ -42,7 +42,7 @@ export async function beginChange(
   } catch (error) {
     // A refusal says that nothing was changed.
     if (isNew && error instanceof ApiError)
-      await writeSetting(deps, 'named', buildDeleteEdit(changeSetting, name))
+      await writeSetting(deps, 'configuration', buildDeleteEdit(changeSetting, name))
     throw error
   }
   return [started, commandResults.create('change-silenced', { nodes: nodes!, time: until })]
@@ -73,7 +73,7 @@ async function storeChange(deps: ChangeGateDeps, draft: Omit<PlannedChange, 'tim
     const edit = existing
       ? buildReplaceEdit(changeSetting, change, existing)
       : buildAddEdit(changeSetting, change)
-    const { outcome } = await writeSetting(deps, 'named', edit)
+    const { outcome } = await writeSetting(deps, 'configuration', edit)
     if (outcome === 'OK') return { change, isNew: true }
     if (outcome === 'FULL') await removeOldest(deps, change.time)
   }

@@ -82,7 +82,11 @@ export async function endChange(
       await delay(Math.min(performance.now() - startedAt, MAX_PAUSE_MS))
     } else if (caller.isConnected()) {
       const ended = { ...change, ...patterns, report: reply.report }
-      const { outcome } = await writeSetting(deps, 'named', buildReplaceEdit(changeSetting, ended, change))
+      const { outcome } = await writeSetting(
+        deps,
+        'configuration',
+        buildReplaceEdit(changeSetting, ended, change),
+      )
       if (outcome === 'OK') return closeChange(deps, ended)
     }
   }

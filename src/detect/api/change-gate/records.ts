@@ -53,5 +53,5 @@ export async function requireChange(deps: ChangeGateDeps, name: string): Promise
 /** The window goes first, because only the record leads to it. */
 export async function removeChange(deps: ChangeGateDeps, change: PlannedChange): Promise<void> {
   await deps.windows.close(change)
-  await writeSetting(deps, 'named', buildDeleteEdit(changeSetting, change.name))
+  await writeSetting(deps, 'configuration', buildDeleteEdit(changeSetting, change.name))
 }

@@ -28,7 +28,7 @@ import {
   parseDeviceEntry,
   toDeviceName,
 } from './device-entry.ts'
-import { CHANGED_MEANWHILE } from './edits.ts'
+import { buildDeviceEdit, CHANGED_MEANWHILE } from './edits.ts'
 import { disclosesPassword, type JumpFields, parseJumpFields } from './jump-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
@@ -252,11 +252,11 @@ export class DeviceAdder {
     const device = { name, created, by, ...endpoint, credential: credential.name }
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.
-    const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const
-    const { outcome, others } = await editSection(this.deps, ({ write }) => write('devices', edit))
-    if (outcome === 'ADDED' || outcome === 'UPDATED') return { name, isUpdate: outcome === 'UPDATED' }
+    const edit = buildDeviceEdit(device, { mayMove: planned.name !== undefined, ...guard })
+    const { outcome, hasReplaced, devices } = await editSection(this.deps, ({ write }) => write(edit))
+    if (outcome === 'OK') return { name, isUpdate: hasReplaced }
     if (outcome === 'AGENT') return { problem: describeAgentName(name) }
-    if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, others[0] ?? '') }
+    if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, devices[0] ?? '') }
     if (outcome === 'CHANGED') return { problem: CHANGED_MEANWHILE }
     if (outcome === 'FULL') return { problem: `the limit of ${MAX_DEVICES} devices has been reached` }
     if (outcome === 'NOCREDENTIAL') return { problem: `the credential ${credential.name} has been deleted` }

@@ -10,6 +10,11 @@ import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../base/text/net/jump-host.ts'
 import type { SecretStoreHandle } from '../../../store/secrets/records.ts'
 import { readCredentials, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
+import {
+  type ConfigurationEdit,
+  type RecordWrite,
+  toRecordWrite,
+} from '../../framework/configuration-edit.ts'
 import type { NamedSettingRecord } from '../../framework/named-setting.ts'
 import type { EditContext } from '../../framework/server/section.ts'
 import { type Credential, type Login, MAX_CREDENTIALS } from '../credential.ts'
@@ -17,11 +22,20 @@ import { isTokenDevice, toHeldDevice } from '../device-hold.ts'
 import { describeLoginMismatch, getTransport } from '../drivers.ts'
 import { parseDeviceFingerprint } from '../fingerprint.ts'
 import { describeSharedPassword, findJumpCredential, sharesCredential } from '../jump-credential.ts'
-import { type Device, listUsedCredentials } from '../schema.ts'
+import { type Device, listUsedCredentials, MAX_DEVICES } from '../schema.ts'
 import { chooseLaterTime } from '../section.ts'
 
 export const CHANGED_MEANWHILE =
   'the device has just been changed, or this server lags behind the master. Try again'
+
+/** Adds or replaces a device. The precondition `valid-device` explains the options. */
+export function buildDeviceEdit(
+  device: Device,
+  options: { readonly mayMove?: boolean; readonly replaces?: number },
+): ConfigurationEdit {
+  const requires = { is: 'valid-device', maxRecords: MAX_DEVICES, mayMove: false, ...options } as const
+  return { records: [{ ...toRecordWrite('devices', device.name, device), requires }] }
+}
 
 /** Adds or replaces a credential. The master holds the devices that an API token has pointed it at. */
 export async function putCredential(
@@ -44,14 +58,17 @@ export async function putCredential(
     throw new ApiError(apiErrors.create('bad-credential', { problem }))
   }
   const created = chooseLaterTime(base.created, [...previous, ...users])
-  const credential = { ...base, created, login }
-  const { outcome, others } = await context.write('devices', { do: 'put-credential', credential })
+  const record: RecordWrite = {
+    ...toRecordWrite('credentials', name, { ...base, created, login }),
+    requires: { is: 'within-limit', maxRecords: MAX_CREDENTIALS },
+    holdsDevices: true,
+  }
+  const { outcome, hasReplaced, devices: held } = await context.write({ records: [record] })
   if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-credentials', { limit: MAX_CREDENTIALS }))
-  const result =
-    outcome === 'ADDED'
-      ? commandResults.create('credential-added', { name })
-      : commandResults.create('credential-replaced', { name, devices: users.length })
-  return [result, ...describeHeldDevices(others, users)]
+  const result = hasReplaced
+    ? commandResults.create('credential-replaced', { name, devices: users.length })
+    : commandResults.create('credential-added', { name })
+  return [result, ...describeHeldDevices(held, users)]
 }
 
 /** @param known this replica's devices, which may lack one that a token has just added */
@@ -64,16 +81,20 @@ function describeHeldDevices(names: readonly string[], known: readonly Device[])
 }
 
 export async function deleteCredential(context: EditContext, name: string): Promise<void> {
-  const { outcome, others } = await context.write('devices', { do: 'del-credential', name })
+  const { outcome, devices: users } = await context.write({
+    records: [{ hash: 'credentials', field: name, text: '', requires: { is: 'unused-credential' } }],
+  })
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-credential', { name }))
   if (outcome === 'USED') {
-    const devices = formatShortList(others.toSorted(naturalCompare))
+    const devices = formatShortList(users.toSorted(naturalCompare))
     throw new ApiError(apiErrors.create('credential-in-use', { name, devices }))
   }
 }
 
 export async function deleteDevice(context: EditContext, name: string): Promise<void> {
-  const { outcome } = await context.write('devices', { do: 'del-device', name })
+  const { outcome } = await context.write({
+    records: [{ hash: 'devices', field: name, text: '', requires: { is: 'existing' } }],
+  })
   if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-device', { name }))
 }
 
@@ -95,11 +116,10 @@ export async function acceptDevice(
   const isReleased = typed === undefined || previous.isHeld === true
   const author = isReleased ? by : keepTokenAuthor(previous, by)
   const device = { ...previous, ...parsed, created, by: author, isHeld: undefined }
-  const edit = { do: 'put-device', device, mayMove: false, replaces: previous.created } as const
-  const { outcome } = await context.write('devices', edit)
+  const { outcome } = await context.write(buildDeviceEdit(device, { replaces: previous.created }))
   if (outcome === 'NOCREDENTIAL')
     throw new ApiError(apiErrors.create('no-credential', { name: device.credential }))
-  if (outcome !== 'UPDATED')
+  if (outcome !== 'OK')
     throw parsed
       ? refuse(CHANGED_MEANWHILE)
       : new ApiError(apiErrors.create('bad-device', { problems: [CHANGED_MEANWHILE] }))
@@ -134,13 +154,8 @@ export async function acceptJumpHost(
       created: chooseLaterTime(Date.now(), [previous]),
       by: keepTokenAuthor(previous, by),
     }
-    const { outcome } = await context.write('devices', {
-      do: 'put-device',
-      device,
-      mayMove: false,
-      replaces: previous.created,
-    })
-    if (outcome !== 'UPDATED') throw refuse(CHANGED_MEANWHILE)
+    const { outcome } = await context.write(buildDeviceEdit(device, { replaces: previous.created }))
+    if (outcome !== 'OK') throw refuse(CHANGED_MEANWHILE)
   }
   return commandResults.create('jump-host-accepted', { address: host.address })
 }

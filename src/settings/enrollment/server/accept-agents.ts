@@ -10,13 +10,16 @@ import { bindNodeMatcher, selectsSeveral } from '../../../base/text/net/node-sel
 import { readDeviceNames, truncateHostList } from '../../../cluster/api/commands/decommission.ts'
 import { findWritableServer, pollForMaster } from '../../../cluster/api/core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../../../cluster/api/core/deps.ts'
-import { type MasterForwardDeps, openLocalStore } from '../../../cluster/api/core/forward-to-master.ts'
+import {
+  type MasterForwardDeps,
+  openLocalStore,
+  writeSetting,
+} from '../../../cluster/api/core/forward-to-master.ts'
 import { emitFinalSteps } from '../../../cluster/api/core/progress.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../cluster/definitions/peer.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
-import { editSection } from '../../framework/server/edit-loop.ts'
 import { listLabeledNodes } from '../../labels/node-labels.ts'
 import type { acceptAgentRoute } from '../routes.ts'
 import { readEnrollmentStatus } from './status.ts'
@@ -94,11 +97,8 @@ export async function acceptAgents(
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
     const page = agents.slice(i, i + MAX_HOSTS_PER_REQUEST)
-    const edit = {
-      do: 'accept',
-      agents: page.map(({ hostname: host, digest }) => ({ host, digest })),
-    } as const
-    const result = await editSection(deps, ({ write }) => write('enrollment', edit))
+    const edit = { agents: page.map(({ hostname: host, digest }) => ({ host, digest })) }
+    const result = await writeSetting(deps, 'approval', edit)
     changed.push(...result.changed)
   }
   const accepted = agents.map((agent) => agent.hostname).filter((host) => !changed.includes(host))

@@ -18,7 +18,7 @@ import {
   formatApplyResult,
   formatDeleteResult,
 } from '../configuration.ts'
-import type { ConfigurationEdit } from '../configuration-edit.ts'
+import type { Guard } from '../configuration-edit.ts'
 import { applyConfigurationRoute, configurationByTokenRoute, exportConfigurationRoute } from '../routes.ts'
 import { editSection } from './edit-loop.ts'
 import type { SettingsDeps } from './named-settings.ts'
@@ -35,8 +35,6 @@ interface ConfigurationDeps extends SettingsDeps {
   readonly audit: AuditRecorder
   readonly log: Logger
 }
-
-type Guards = ConfigurationEdit['guards']
 
 const runTask = <T extends object>(task: ConfigurationTask): Promise<T> =>
   parseInWorker<T>('configuration', 'the configuration', JSON.stringify(task)).catch(rejectMistakes)
@@ -86,7 +84,7 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
 /** A replica before its first sync would export an empty configuration, which `prune` could then enforce. */
 async function readInitialized(
   deps: ConfigurationDeps,
-): Promise<{ stored: StoredConfiguration; guards: Guards }> {
+): Promise<{ stored: StoredConfiguration; guards: Guard[] }> {
   const store = await openLocalStore(deps)
   const stored = await readStoredConfiguration(store)
   if (stored.cluster?.id === undefined) throw new ApiError(apiErrors.create('configuration-outdated'))
@@ -106,11 +104,11 @@ async function applyRequest(
   const { stored, guards } = await readInitialized(deps)
   const inputs = { ...author, stored, agentHosts, now: Date.now() }
   const plan = await runTask<ConfigurationPlan>({ request, inputs })
-  const { result, edit } = plan
+  const { result, records } = plan
   if (!(await commitPlan(deps, context, plan, guards, actor)))
     throw new EditConflictError(apiErrors.create('configuration-outdated'))
   const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
-  if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
+  if (records.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
   return result
 }
 
@@ -118,8 +116,8 @@ async function applyRequest(
 async function commitPlan(
   deps: ConfigurationDeps,
   { write }: EditContext,
-  { result, edit }: ConfigurationPlan,
-  guards: Guards,
+  { result, records }: ConfigurationPlan,
+  guards: Guard[],
   actor: AuditActor,
 ): Promise<boolean> {
   const recordChanges = (outcome: 'succeeded' | 'unknown') =>
@@ -128,7 +126,7 @@ async function commitPlan(
       describeAppliedChanges(result.dryRun ? [] : result.changes),
     )
   try {
-    if ((await write('configuration', { ...edit, guards })).outcome !== 'OK') return false
+    if ((await write({ records, guards })).outcome !== 'OK') return false
   } catch (error) {
     // The master may have stored a change that it could not confirm.
     if (!(error instanceof ApiError && error.reason.code === 'nobody-to-keep-it'))

@@ -31,7 +31,7 @@ export function editSection<Result>(
 ): Promise<Result> {
   const context: EditContext = {
     openStore: () => openLocalStore(deps),
-    write: (kind, write) => writeSetting(deps, kind, write),
+    write: (change) => writeSetting(deps, 'configuration', change),
   }
   const run = () => retryOnConflict(() => edit(context), maxAttempts)
   if (queue === undefined) return run()
@@ -44,7 +44,7 @@ export function editSection<Result>(
 }
 
 /** Repeats an attempt while it throws EditConflictError. The caller gets that error after the last one. */
-export async function retryOnConflict<Result>(
+async function retryOnConflict<Result>(
   attempt: () => Promise<Result>,
   maxAttempts: number = DEFAULT_MAX_ATTEMPTS,
 ): Promise<Result> {

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ConfigError } from '../../../base/config/yaml-validation.ts'
 import { formatHoldNotice } from '../../devices/held-device.ts'
-import { devicesSection, listHeldDevices } from '../../devices/section.ts'
+import { listHeldDevices } from '../../devices/section.ts'
 import type { ApplyRequest, ApplyResult, ObjectChange } from '../configuration.ts'
-import type { ConfigurationEdit, FunctionCall } from '../configuration-edit.ts'
+import type { RecordWrite } from '../configuration-edit.ts'
 import { listObjectChanges } from './differences.ts'
 import { listSecretFields } from './document.ts'
 import { ConfigurationReader } from './file-reader.ts'
@@ -22,10 +22,10 @@ const FOR_ADMINISTRATORS =
 
 export interface ConfigurationPlan {
   readonly result: ApplyResult
-  readonly edit: Omit<ConfigurationEdit, 'guards'>
+  readonly records: RecordWrite[]
 }
 
-/** Finds what a request changes, and the edit that does it. Throws ConfigError if anything is invalid. */
+/** Finds what a request changes, and the writes that do it. Throws ConfigError if anything is invalid. */
 export async function planConfiguration(
   request: ApplyRequest,
   inputs: PlanInputs,
@@ -92,17 +92,11 @@ export async function planConfiguration(
       : []),
     ...held.map(formatHoldNotice),
   ]
-  const calls = await listCalls(changed, context)
-  const newDevices = changes
-    .get(devicesSection)
-    ?.flatMap(({ action, name }) => (action === 'add' ? name : []))
+  const records = await listWrites(changed, context)
   const { dryRun = false } = request
   return {
     result: { dryRun, changes: [...changes.values()].flat(), sources: reader.listSources(), held, warnings },
-    edit: {
-      newDevices: (!dryRun && newDevices) || [],
-      calls: dryRun ? [] : calls,
-    },
+    records: dryRun ? [] : records,
   }
 }
 
@@ -135,7 +129,7 @@ function listRedirected(section: Section, { before, after, hasSecrets }: PlanCon
   })
 }
 
-async function listCalls(changed: readonly Section[], context: PlanContext): Promise<FunctionCall[]> {
+async function listWrites(changed: readonly Section[], context: PlanContext): Promise<RecordWrite[]> {
   try {
     const writers = [...new Set(changed.map(({ write }) => write))]
     return (await Promise.all(writers.map(async (write) => write(context)))).flat()

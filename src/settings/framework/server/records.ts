@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import { ApiError, apiErrors, type ErrorValue } from '../../../base/messages/errors.ts'
 import { requireValidSelector } from '../../labels/selectors.ts'
+import { toRecordWrite } from '../configuration-edit.ts'
 import { validateField } from '../field-errors.ts'
 import type {
   NamedSettingDefinition,
@@ -12,14 +13,7 @@ import type {
 } from '../named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../registry.ts'
 import { objectNameSchema } from './field-schemas.ts'
-import {
-  type EditContext,
-  mapObjects,
-  type PlanContext,
-  parseRecords,
-  type Section,
-  toRecordCall,
-} from './section.ts'
+import { type EditContext, mapObjects, type PlanContext, parseRecords, type Section } from './section.ts'
 
 /** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
 export async function addRecord<T extends NamedSettingRecord>(
@@ -29,7 +23,7 @@ export async function addRecord<T extends NamedSettingRecord>(
   digest?: string,
 ): Promise<void> {
   const { codes } = setting
-  const { outcome } = await write('named', buildAddEdit(setting, record, digest))
+  const { outcome } = await write(buildAddEdit(setting, record, digest))
   if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
   if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
 }
@@ -41,7 +35,7 @@ export async function replaceRecord<T extends NamedSettingRecord>(
   record: T,
   previous: T | undefined,
 ): Promise<boolean> {
-  return (await write('named', buildReplaceEdit(setting, record, previous))).outcome === 'OK'
+  return (await write(buildReplaceEdit(setting, record, previous))).outcome === 'OK'
 }
 
 /** Returns false if no record has that name. */
@@ -50,7 +44,7 @@ export async function deleteRecord(
   setting: SettingStorage,
   name: string,
 ): Promise<boolean> {
-  return (await write('named', buildDeleteEdit(setting, name))).outcome !== 'UNKNOWN'
+  return (await write(buildDeleteEdit(setting, name))).outcome !== 'UNKNOWN'
 }
 
 interface RecordSectionParts<T extends NamedSettingRecord, Entry>
@@ -87,7 +81,7 @@ export function defineRecordSection<T extends NamedSettingRecord, Entry>(
     write: (context) =>
       context.listChanged(section).map((name) => {
         const entry = context.after(section).get(name)
-        return toRecordCall(setting.key, name, entry ? build(entry, name, context) : undefined)
+        return toRecordWrite(setting.key, name, entry ? build(entry, name, context) : undefined)
       }),
   }
   return section

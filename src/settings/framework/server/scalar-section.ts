@@ -1,8 +1,11 @@
 import { z } from 'zod'
-import { CONFIGURABLE_SETTINGS } from '../configuration-edit.ts'
 import type { ScalarSetting } from '../scalar-setting.ts'
+import { SCALAR_SETTINGS } from '../scalar-settings.ts'
 import { describeChoice } from './field-schemas.ts'
 import type { Section } from './section.ts'
+
+/** Access control is in no configuration file, for the same reason that it is in no restore. */
+const CONFIGURABLE_SETTINGS = SCALAR_SETTINGS.filter(({ restore }) => restore === 'adopt')
 
 const describeSetting = ({ commands }: ScalarSetting): string =>
   'set' in commands ? commands.set : Object.values(commands.byValue)[0]!.summary
@@ -27,7 +30,9 @@ export const settingsSection: Section<string> = {
     for (const [name, value] of before) if (!objects.has(name)) objects.set(name, value)
   },
   write: ({ after, listChanged }) =>
-    CONFIGURABLE_SETTINGS.filter(({ name }) => listChanged(settingsSection).includes(name)).map(
-      ({ name, redisFunction }) => [redisFunction, after(settingsSection).get(name)!],
-    ),
+    listChanged(settingsSection).map((field) => ({
+      hash: 'cluster',
+      field,
+      text: after(settingsSection).get(field)!,
+    })),
 }

@@ -40,7 +40,8 @@ async function writeScalarSetting<V extends string>(
   setting: ScalarSetting<V, ScalarSettingName>,
   value: NoInfer<V>,
 ): Promise<void> {
-  await editSection(deps, ({ write }) => write('scalar', { name: setting.name, value }))
+  const records = [{ hash: 'cluster', field: setting.name, text: value }]
+  await editSection(deps, ({ write }) => write({ records }))
   deps.controller.wakeUp()
 }
 

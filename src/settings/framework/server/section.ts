@@ -2,10 +2,9 @@ import type { z } from 'zod'
 import { ApiError } from '../../../base/messages/errors.ts'
 import type { MasterForwardDeps, SettingView } from '../../../cluster/api/core/forward-to-master.ts'
 import type { SecretStoreHandle } from '../../../store/secrets/records.ts'
-import type { FunctionCall } from '../configuration-edit.ts'
+import type { ConfigurationEdit, EditResult, RecordWrite } from '../configuration-edit.ts'
 import { withField } from '../field-errors.ts'
 import type { ScalarSettingName } from '../scalar-settings.ts'
-import type { SettingEdit, SettingKind, SettingWriteResult } from '../setting-writes.ts'
 
 /** A Redis hash of the store, secrets included. */
 export type StoredHash = Readonly<Record<string, string>>
@@ -80,15 +79,15 @@ export interface Section<T = unknown> {
   listProblems?(context: PlanContext): Problem[]
   listWarnings?(context: PlanContext): string[]
   /** Sections that are stored together share this function, which then runs once. */
-  write(context: PlanContext): FunctionCall[] | Promise<FunctionCall[]>
+  write(context: PlanContext): RecordWrite[] | Promise<RecordWrite[]>
 }
 
 /** What a command can do while it edits a section. Only edit-loop.ts creates one. */
 export interface EditContext {
   /** Opens the local replica, which may lag behind the master. */
   openStore(): Promise<SecretStoreHandle>
-  /** Sends a write to the master. */
-  write<K extends SettingKind>(kind: K, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
+  /** Sends an edit to the master, which stores all of its records or none. */
+  write(edit: ConfigurationEdit): Promise<EditResult>
 }
 
 /** The master refused an edit because what it had read is outdated. Nothing was stored. */
@@ -115,19 +114,6 @@ export const mapObjects = <A, B>(objects: Objects<A>, convert: (value: A) => B):
 
 export const omitEmpty = <T extends object>(fields: T): T =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && value !== null)) as T
-
-/** Stores a field of a hash. Empty text deletes it. */
-export const toFieldCall = (hash: string, field: string, text: string): FunctionCall => [
-  'netq_token',
-  hash,
-  'set',
-  field,
-  text,
-]
-
-/** Stores a record, or deletes it. */
-export const toRecordCall = (hash: string, name: string, record: object | undefined): FunctionCall =>
-  toFieldCall(hash, name, record ? JSON.stringify(record) : '')
 
 /** For a scalar setting that depends on the state of the cluster, or shows more than its value. */
 export interface ScalarSettingHooks {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { previewMigration } from '../../../store/migrations/read.ts'
-import type { ConfigurationEdit } from '../configuration-edit.ts'
+import type { Guard } from '../configuration-edit.ts'
 import type { StoredConfiguration, StoredHash } from './section.ts'
 import { SECTIONS } from './sections.ts'
 
@@ -17,7 +17,7 @@ export async function readStoredConfiguration(store: StoreHandle): Promise<Store
 }
 
 /** The master applies an edit only while these hold, so no concurrent change is lost. */
-export function listGuards(stored: StoredConfiguration): ConfigurationEdit['guards'] {
+export function listGuards(stored: StoredConfiguration): Guard[] {
   return [...Map.groupBy(SECTIONS, ({ hash }) => hash)].map(([hash, sections]) => {
     const values = stored[hash]!
     const isWhole = sections.some(({ fields }) => fields === undefined)

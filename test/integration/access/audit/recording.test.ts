@@ -10,11 +10,13 @@ import { type AuditEvent, MAX_AUDIT_ENTRIES } from '../../../../src/access/defin
 import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { executeQuery } from '../../../../src/query/service/registry.ts'
 import { SETTING_WRITE_RPCS } from '../../../../src/settings/framework/setting-writes.ts'
+import { setLimit as editLimit } from '../../../../src/settings/limits/section.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { readAuditLog, readLimitsWithAuditDays } from '../../../../src/store/read/audit-log.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
+import { createWriteContext } from '../../../support/setting-edits.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 86_400_000
@@ -199,7 +201,7 @@ it('keeps entries as long as the history, and deletes at most an hour of them at
   expect(codes).toContain('audit-expired')
 })
 
-const setLimit = (name, amount) => applySettingEdit(store.admin, 1, 'limit', { name, amount })
+const setLimit = (name, amount) => editLimit(createWriteContext(store.admin), { name, amount })
 
 it('keeps entries for the longer of history-days and audit-days', async () => {
   const now = Date.now()

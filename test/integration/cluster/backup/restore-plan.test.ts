@@ -9,6 +9,7 @@ import {
 import type { RestoreMode } from '../../../../src/cluster/definitions/restore-staging.ts'
 import { evaluateLiveness } from '../../../../src/network/state/agent-liveness.ts'
 import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
+import { toRecordWrite } from '../../../../src/settings/framework/configuration-edit.ts'
 import { STORED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import { listRestoreItems, type RestoreItem } from '../../../../src/settings/framework/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -16,6 +17,7 @@ import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar, writeRecords } from '../../../support/setting-edits.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
 type Side = 'here' | 'saved'
@@ -115,13 +117,13 @@ function sampleKey({ key, type }: (typeof STORED_KEYS)[number]): Sample {
 }
 
 function sampleScalar(item: RestoreItem): Sample {
-  const { name, values, initial, redisFunction } = item.scalar!
+  const { name, values, initial } = item.scalar!
   const here = initial ?? item.scalar!.default
   const sides = { here, saved: values.find((value) => value !== here)! }
   return {
     item,
     label: `${item.key} ${name}`,
-    write: ({ admin }, side) => admin.call('FCALL', redisFunction, 0, sides[side]),
+    write: ({ admin }, side) => setScalar(admin, name, sides[side]),
     read: async () => [(await store.admin.hget(prefix + item.key, name)) === sides.saved ? 'saved' : 'here'],
   }
 }
@@ -232,7 +234,7 @@ describe('settings', () => {
   })
 
   test('a choice that came with a backup is kept by the next restore', async () => {
-    await backup.admin.call('FCALL', 'netq_probes', 0, 'on')
+    await setScalar(backup.admin, 'probes', 'on')
     await restore()
     await backup.admin.hdel(keys.cluster, 'probes', 'probes-chosen')
     await restore()
@@ -240,15 +242,22 @@ describe('settings', () => {
   })
 
   test("replaced notifier settings are a newer version, without the lost receivers' cursors", async () => {
-    await call('netq_settings', 0, toNotifierText('old'), 'syslog', 'old')
+    await writeRecords(
+      store.admin,
+      { hash: 'settings', field: 'version', text: '1' },
+      { hash: 'settings', field: 'text', text: toNotifierText('old'), receivers: ['syslog', 'old'] },
+    )
     await restore('settings')
     expect(await store.admin.hgetall(keys.settings)).toEqual({ version: '2', text: '' })
     expect(await store.admin.hkeys(keys.cursors)).toEqual(['syslog'])
   })
 
   test('a device that the replacement deletes frees its name', async () => {
-    await call('netq_put_credential', '{"name":"c"}', 9)
-    await call('netq_put_device', '{"name":"sw1","address":"a","credential":"c"}', 9, 0)
+    await writeRecords(
+      store.admin,
+      toRecordWrite('credentials', 'c', { name: 'c' }),
+      toRecordWrite('devices', 'sw1', { name: 'sw1', address: 'a', credential: 'c' }),
+    )
     await restore('settings')
     expect(await store.admin.exists(keys.devices, keys.owners)).toBe(0)
   })

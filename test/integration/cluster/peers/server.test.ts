@@ -16,12 +16,15 @@ import { PeerClient } from '../../../../src/cluster/peers/client.ts'
 import { ClusterState } from '../../../../src/cluster/peers/cluster-state.ts'
 import { createPeerServer, type PeerHandlers } from '../../../../src/cluster/peers/server.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
+import { apiTokenSetting } from '../../../../src/settings/api-tokens/schema.ts'
+import { buildAddEdit } from '../../../../src/settings/framework/registry.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [], damages: [] }
+const TAKEN = { outcome: 'TAKEN' as const, hasReplaced: false, devices: [] }
 let directory: string
 let serverIdentity: ServerTlsIdentity
 let clientIdentity: ServerTlsIdentity
@@ -56,13 +59,7 @@ beforeEach(async () => {
     stage: vi.fn(async () => {}),
     notifier: vi.fn(async () => ({ version: 3, text: 'x' })),
     decommission: vi.fn(async () => ({ gone: ['leaf01'], heard: [] })),
-    writeSetting: vi.fn(async (kind: string) =>
-      kind === 'named'
-        ? { outcome: 'TAKEN' as const }
-        : kind === 'enrollment'
-          ? { outcome: 'OK' as const, changed: ['leaf02'] }
-          : {},
-    ),
+    writeSetting: vi.fn(async (kind: string) => (kind === 'approval' ? { changed: ['leaf02'] } : TAKEN)),
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
     readHistory: vi.fn(async () => span),
     candidates: vi.fn(() => []),
@@ -91,12 +88,9 @@ async function send(path: string, body?: object, from = https) {
   return { status, lists: headers[MEMBERSHIPS_HEADER], text, code }
 }
 
-const edit = {
-  key: 'tokens',
-  do: 'add',
-  digest: 'ab'.repeat(32),
-  record: { name: 'dashboard', created: 1, by: `alice on ${b}` },
-} as const
+const TOKEN = { name: 'dashboard', created: 1, by: `alice on ${b}` }
+const edit = buildAddEdit(apiTokenSetting, TOKEN, 'ab'.repeat(32))
+const toEdit = (hash: string, field: string, text: string) => ({ records: [{ hash, field, text }] })
 
 test('relays a connection to Redis for a member, and for no other server', async () => {
   const theirs = new ClusterState(resolvePaths(join(directory, 'theirs')))
@@ -131,12 +125,12 @@ test("passes each member request to its handler, with the caller's address", asy
     await client.wakeUp(a)
     await client.restartSentinel(a, c, 5)
     await client.trust(a, c, serverIdentity.fingerprint)
-    expect(await client.writeSetting(a, 'named', edit)).toEqual({ outcome: 'TAKEN' })
+    expect(await client.writeSetting(a, 'configuration', edit)).toEqual(TAKEN)
     expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
-    const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: 'a'.repeat(16) }] } as const
-    await client.writeSetting(a, 'limit', { name: 'rows', amount: 5 })
-    expect(await client.writeSetting(a, 'enrollment', accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
-    await client.writeSetting(a, 'scalar', { name: 'passive-loss', value: 'off' })
+    const accept = { agents: [{ host: 'leaf02', digest: 'a'.repeat(16) }] } as const
+    await client.writeSetting(a, 'configuration', toEdit('limits', 'rows', '5'))
+    expect(await client.writeSetting(a, 'approval', accept)).toEqual({ changed: ['leaf02'] })
+    await client.writeSetting(a, 'configuration', toEdit('cluster', 'passive-loss', 'off'))
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })
@@ -152,8 +146,8 @@ test("passes each member request to its handler, with the caller's address", asy
   expect(handlers.wakeUp).toHaveBeenCalledOnce()
   expect(handlers.restartSentinel).toHaveBeenCalledWith(c, 5)
   expect(handlers.trust).toHaveBeenCalledWith(c, serverIdentity.fingerprint, b)
-  expect(handlers.writeSetting).toHaveBeenCalledWith('named', edit)
-  expect(handlers.writeSetting).toHaveBeenCalledWith('limit', { name: 'rows', amount: 5 })
+  expect(handlers.writeSetting).toHaveBeenCalledWith('configuration', edit)
+  expect(handlers.writeSetting).toHaveBeenCalledWith('configuration', toEdit('limits', 'rows', '5'))
   expect(handlers.stage).toHaveBeenCalledWith({ step: 'begin', id: 'id2' })
   expect(handlers.stats).toHaveBeenCalledWith({ what: 'holding', from: 1, to: 2 })
   expect(state.pin(b)).toBe(clientIdentity.fingerprint)
@@ -238,16 +232,16 @@ test("returns a handler's error message, and never passes invalid requests to a 
   )
   expect(handlers.trust).not.toHaveBeenCalled()
   for (const wrong of [
-    { ...edit, digest: 'x' },
-    { ...edit, record: { ...edit.record, name: '\n' } },
+    buildAddEdit(apiTokenSetting, TOKEN, 'x'),
+    buildAddEdit(apiTokenSetting, { ...TOKEN, name: '\n' }, 'ab'.repeat(32)),
     { do: 'all' },
+    toEdit('limits', 'cows', '5'),
+    toEdit('limits', 'rows', '0'),
+    toEdit('cluster', 'servers', b),
+    toEdit('cursors', 'syslog', '0-0'),
+    toEdit('settings', 'text', 'x'.repeat(1_000_001)),
   ])
-    expect((await send('/v1/settings/named', wrong)).text).toMatch(/^invalid peer request/)
-  for (const wrong of [
-    { name: 'cows', amount: 5 },
-    { name: 'rows', amount: 0 },
-  ])
-    expect((await send('/v1/settings/limit', wrong)).text).toMatch(/^invalid peer request/)
+    expect((await send('/v1/settings/configuration', wrong)).text).toMatch(/^invalid peer request/)
   expect(handlers.writeSetting).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
   expect(handlers.restartSentinel).not.toHaveBeenCalled()
@@ -262,7 +256,10 @@ test.each(['/v1/token', '/v1/probes', '/v1/configuration', '/v1/stage'])(
 
 test('answers a bug in a handler with 500, and logs its stack', async () => {
   handlers.writeSetting.mockRejectedValueOnce(new TypeError('x is not a function'))
-  expect(await send('/v1/settings/named', edit)).toMatchObject({ status: 500, code: 'internal-error' })
+  expect(await send('/v1/settings/configuration', edit)).toMatchObject({
+    status: 500,
+    code: 'internal-error',
+  })
   expect(log.error).toHaveBeenCalledExactlyOnceWith(
     expect.stringMatching(/x is not a function.*server\.test\.ts/),
   )

@@ -14,11 +14,11 @@ import { AddressPublisher } from '../../../../src/cluster/probes/address-publish
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
-import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { AGENT_SECRET, acceptHost } from '../../../support/acceptance.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
 import { agent } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar } from '../../../support/setting-edits.ts'
 import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -32,8 +32,7 @@ const publish = () =>
     redis: store.admin,
     keys: buildStoreKeys(store.secrets.prefix),
   })).poll()
-const setPassiveLoss = (value: string) =>
-  applySettingEdit(store.admin, 1, 'scalar', { name: 'passive-loss', value })
+const setPassiveLoss = (value: string) => setScalar(store.admin, 'passive-loss', value)
 
 /** Returns a function that sends a heartbeat, and returns the addresses in the reply. */
 async function connectHost(n: number, address: string, isAccepted = true) {

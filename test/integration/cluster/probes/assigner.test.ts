@@ -5,10 +5,10 @@ import { ProbeAssigner } from '../../../../src/cluster/probes/assigner.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
 import { removeHosts } from '../../../../src/store/settings/remove-hosts.ts'
-import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { AGENT_SECRET, acceptHost } from '../../../support/acceptance.ts'
 import { agent } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar } from '../../../support/setting-edits.ts'
 
 // The agents are only sessions with the store, so nothing is probed.
 
@@ -23,8 +23,7 @@ beforeEach(async () => {
 })
 afterEach(() => store.stop())
 
-const setProbes = (on: boolean) =>
-  applySettingEdit(store.admin, 1, 'scalar', { name: 'probes', value: on ? 'on' : 'off' })
+const setProbes = (on: boolean) => setScalar(store.admin, 'probes', on ? 'on' : 'off')
 const putAddress = (address: string) =>
   batchLineEncoders.put(
     'address',
@@ -103,7 +102,7 @@ test('keeps a failing pair that is no longer wanted, until its address or host i
 
 test('an agent cannot turn probes on or assign targets', async () => {
   const network = await store.as()
-  await expect(network.call('FCALL', 'netq_probes', 0, 'on')).rejects.toThrow('NOPERM')
+  await expect(setScalar(network, 'probes', 'on')).rejects.toThrow('NOPERM')
   await expect(network.call('FCALL', 'netq_assign_probes', 0, 'h1', 'x []')).rejects.toThrow('NOPERM')
 })
 

@@ -17,6 +17,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { createChannelContext, startHttpReceiver } from '../../../support/notifier/receiver.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setReceivers } from '../../../support/setting-edits.ts'
 import { until } from '../../../support/until.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
@@ -354,7 +355,7 @@ test('a host that floods the log does not delay the events of other hosts', asyn
 
 /** Publishes settings that have these integrations. */
 async function published(...integrations: string[]): Promise<void> {
-  await store.publish((await store.settings()).version, '', integrations)
+  await setReceivers(redis.admin, integrations)
 }
 
 test('a deleted and re-added receiver starts at the end of the log', async () => {
@@ -503,13 +504,13 @@ test('a new master sends a trigger first, and then the recoveries that the old o
   )
   await stepUntil(first, 'the first resolves are sent', () => fake.received.length > 0)
   expect(await records()).toHaveLength(5)
-  await store.publish((await store.settings()).version, '', ['pd'])
+  await setReceivers(redis.admin, ['pd'])
   await rotten('new')
   await stepUntil(createMaster(), 'the rest is sent', () => fake.received.length === 9)
   expect(listActions()).toEqual([...Array(5).fill('resolve'), 'trigger', ...Array(3).fill('resolve')])
   expect((await records()).map(({ event }) => event.hostname).sort()).toEqual([...hosts, 'new'])
   expect(await store.backlog('pd')).toBe('')
-  await store.publish((await store.settings()).version, '', [])
+  await setReceivers(redis.admin, [])
   expect(await redis.admin.hkeys(buildStoreKeys(redis.secrets.prefix).cursors)).toEqual([])
 })
 

@@ -10,6 +10,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { readDuties } from '../../../../src/store/read/duties.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setReceivers } from '../../../support/setting-edits.ts'
 
 const SERVERS = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 const [A, B, C] = SERVERS
@@ -208,7 +209,7 @@ test('a restarted master that cannot read the settings leaves the receivers to a
 })
 
 test('a removed receiver leaves no record behind', async () => {
-  await store.redis.call('FCALL', 'netq_settings', 0, '0', '{}', 'syslog')
+  await setReceivers(redis.admin, ['syslog'])
   await advance(2 * SILENCE_MS)
   expect(await redis.admin.hkeys(store.keys.cursors)).toEqual(['syslog'])
 })

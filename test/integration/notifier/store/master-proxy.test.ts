@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { replaceFile } from '../../../../src/base/platform/files.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { writeSettingLocally } from '../../../../src/cluster/api/core/forward-to-master.ts'
 import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/cluster/definitions/peer.ts'
 import { PeerClient } from '../../../../src/cluster/peers/client.ts'
 import { ClusterState } from '../../../../src/cluster/peers/cluster-state.ts'
@@ -17,15 +18,13 @@ import {
   createRemoteMasterStore,
   handleNotifierRequest,
 } from '../../../../src/notifier/store/master-proxy.ts'
-import {
-  type MasterStoreOperations,
-  type NotifierStore,
-  VersionConflictError,
-} from '../../../../src/notifier/store/notifier-store.ts'
+import type { MasterStoreOperations, NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../../../../src/notifier/store/settings-sync.ts'
+import { publishNotifierSettings } from '../../../../src/settings/notifier/server/editor.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
+import { createSingleServer } from '../../../support/setting-edits.ts'
 
 const [master, replica, third] = freshAddresses()
 let directory: string
@@ -50,6 +49,7 @@ beforeAll(async () => {
   const entry = member('master')
   const handlers = {
     candidates: () => [],
+    writeSetting: (kind, edit) => writeSettingLocally(createSingleServer(redis), kind, edit),
     notifier: (request) =>
       handleNotifierRequest(
         request,
@@ -75,33 +75,45 @@ beforeEach(async () => {
 
 const filters = (name: string) => `{"notifier-filters":[{"name":"${name}","output":["None"]}]}`
 
+/** As a replica publishes them: by the one call that writes settings, over port 9001. */
+function publish(version: number, text: string): Promise<boolean> {
+  const view = async () => ({ self: replica, formed: true, servers: [{ server: master, role: 'master' }] })
+  const cluster = { ...createSingleServer(redis), self: replica, peers: client, view }
+  return publishNotifierSettings({ cluster, view, master: async () => store } as never, version, text)
+}
+
 test('reads and publishes settings on the master, and reports a version conflict', async () => {
   expect(await store.settings()).toEqual({ version: 0, text: '' })
-  expect(await store.publish(0, filters('a'))).toBe(1)
+  expect(await publish(0, filters('a'))).toBe(true)
   expect(await masterStore.settings()).toEqual({ version: 1, text: filters('a') })
   expect(await store.settings()).toEqual({ version: 1, text: filters('a') })
-  await expect(store.publish(0, filters('b'))).rejects.toThrow(VersionConflictError)
-  await expect(store.publish(0, filters('b'))).rejects.toThrow(
-    'changed concurrently and are now at version 1',
-  )
-  expect((await masterStore.settings()).text).toBe(filters('a'))
+  expect(await publish(0, filters('b'))).toBe(false)
+  expect(await masterStore.settings()).toEqual({ version: 1, text: filters('a') })
 })
 
 test('the master creates and removes receiver cursors from the published settings', async () => {
   const hook =
     '{"notifier-integrations":[{"name":"hook","type":"webhook","url":"https://hooks.example.net/x","secret":"0123456789abcdef"}]}'
-  await store.publish(0, hook)
+  await publish(0, hook)
   expect(await masterStore.cursor('hook')).toMatch(/^\d+-\d+$/)
-  await store.publish(1, '')
+  expect((await masterStore.settings()).text).not.toContain('0123456789abcdef')
+  await publish(1, '')
   expect(await masterStore.cursor('hook')).toBeUndefined()
 })
 
 test('rejects invalid or oversized settings without changes', async () => {
-  await expect(store.publish(0, '{"notifier-filters":[{"nam":"a"}]}')).rejects.toThrow('unknown key `nam`')
-  await expect(store.publish(0, filters('a'.repeat(1_000_001)))).rejects.toThrow(
+  const invalid = '{"notifier-filters":[{"nam":"a"}]}'
+  await expect(publish(0, invalid)).rejects.toThrow('unknown key `nam`')
+  await expect(store.publishUnmigrated(0, invalid)).rejects.toThrow('unknown key `nam`')
+  await expect(store.publishUnmigrated(0, filters('a'.repeat(1_000_001)))).rejects.toThrow(
     'invalid peer request (text: Too big',
   )
-  await expect(store.publish(0, filters('a'.repeat(5_000_000)))).rejects.toThrow('too large')
+  await expect(store.publishUnmigrated(0, filters('a'.repeat(5_000_000)))).rejects.toThrow('too large')
+  expect((await masterStore.settings()).version).toBe(0)
+})
+
+test('a migrated store takes no settings in the form of the last release', async () => {
+  expect(await store.publishUnmigrated(0, filters('a'))).toBe(false)
   expect((await masterStore.settings()).version).toBe(0)
 })
 
@@ -110,7 +122,7 @@ test('publishes a netq.yml edited on a replica', async () => {
   const settingsSync = new NotifierSettingsSync(paths, createLog('test', 'error'))
   replaceFile(paths.netqConfig, 'notifier-filters:\n  - name: by hand\n    output: [None]\n')
   // The master's store stands in for the local replica.
-  await settingsSync.sync(masterStore, async () => store)
+  await settingsSync.sync(masterStore, publish)
   expect(settingsSync.errors).toEqual([])
   expect((await masterStore.settings()).text).toContain('"by hand"')
 })

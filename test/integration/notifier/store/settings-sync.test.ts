@@ -15,17 +15,18 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
-import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
-import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/notifier-store.ts'
+import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import {
   decideSyncAction,
   NotifierSettingsSync,
   readNotifierSettings,
   serializeSections,
 } from '../../../../src/notifier/store/settings-sync.ts'
+import { toNotifierWrites } from '../../../../src/settings/notifier/section.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'
+import { configure } from '../../../support/setting-edits.ts'
 import { countRuns } from '../../../support/thorough.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
@@ -33,7 +34,10 @@ let store: NotifierStore
 let directory: string
 let servers: { paths: InstallPaths; keeper: NotifierSettingsSync }[]
 
-const open = async () => createLocalMasterStore(store, async () => {})
+async function publish(version: number, text: string): Promise<boolean> {
+  const records = await toNotifierWrites(version, text)
+  return (await configure(redis.admin, { records })).outcome === 'OK'
+}
 
 beforeAll(async () => {
   redis = await startStore()
@@ -57,7 +61,7 @@ const filters = (name: string) => `notifier-filters:\n  - name: ${name}\n    out
 const write = (i: number, text: string) => writeFileSync(servers[i]!.paths.netqConfig, text)
 const read = (i: number) => readFileSync(servers[i]!.paths.netqConfig, 'utf8')
 const sync = async (i: number) => {
-  await servers[i]!.keeper.sync(store, open)
+  await servers[i]!.keeper.sync(store, publish)
   return (await readNotifierSettings(store)).filters.map(({ name }) => name)
 }
 
@@ -89,7 +93,7 @@ describe('NotifierSettingsSync', () => {
     ["'!Ref mail'", '!Ref mail'],
   ])('keeps the password %s that 0.5.0 stored, through edits and a lost store', async (written, password) => {
     const { sections } = await parseNotifierSections(toMail(written), 'netq.yml')
-    await (await open()).publish(0, serializeSections(sections))
+    await publish(0, serializeSections(sections))
     await sync(1)
     write(0, toMail(written))
     await sync(0)
@@ -134,9 +138,7 @@ describe('NotifierSettingsSync', () => {
       const { mode: now, uid, gid: group } = statSync(paths.netqConfig)
       expect([now & 0o777, uid, group]).toEqual([0o640, 0, 61_239])
     }
-    await store.publish(1, JSON.stringify({ 'notifier-filters': [{ name: 'b', output: ['None'] }] }), [
-      'syslog',
-    ])
+    await publish(1, JSON.stringify({ 'notifier-filters': [{ name: 'b', output: ['None'] }] }))
     await sync(0)
     expect(statSync(paths.netqConfig)).toMatchObject({ uid: 0, gid: 61_239 })
     expect(settingsSync.errors).toEqual([])
@@ -215,13 +217,13 @@ describe('NotifierSettingsSync', () => {
     await sync(0)
     for (let n = 1; n <= countRuns(100); n++) {
       const text = JSON.stringify({ 'notifier-filters': [{ name: `f${n}`, output: ['None'] }] })
-      expect(await store.publish(n, text, ['syslog'])).toBe(n + 1)
+      expect(await publish(n, text)).toBe(true)
       const now = await store.settings()
       const local = { settings: async () => now } as NotifierStore
-      const first = other.sync(local, open)
+      const first = other.sync(local, publish)
       // Start the second sync at each await point of the first.
       for (let i = 0; i < n; i++) await undefined
-      await Promise.all([first, settingsSync.sync(local, open)])
+      await Promise.all([first, settingsSync.sync(local, publish)])
       expect(await store.settings()).toEqual({ version: n + 1, text })
       expect(read(0)).toContain(`name: f${n}`)
     }
@@ -229,8 +231,8 @@ describe('NotifierSettingsSync', () => {
   })
 
   test('rejects a publish based on an old version', async () => {
-    await store.publish(0, '{}', [])
-    await expect(store.publish(0, '{"a":1}', [])).rejects.toThrow(VersionConflictError)
+    await publish(0, '{}')
+    expect(await publish(0, '')).toBe(false)
     expect(await store.settings()).toEqual({ version: 1, text: '{}' })
   })
 })

@@ -5,9 +5,11 @@ import { LoginRefusedError, LoginWithheldError } from '../../../../src/collect/d
 import type { LoginAttempt, LoginStanding } from '../../../../src/poller/commands/login-budget.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
+import { toRecordWrite } from '../../../../src/settings/framework/configuration-edit.ts'
 import { POLLER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
+import { writeRecords } from '../../../support/setting-edits.ts'
 
 // Real Redis, and one gate for each run of a poller. The logins are fakes.
 
@@ -101,12 +103,12 @@ test('the count ends with a success, after 15 minutes, or with the credential', 
   await useUpBudget()
   expect(await logIn(accept, 'unknown', 'tacacs 2')).toBe('accepted')
   const put = (created: number) =>
-    store.admin.call('FCALL', 'netq_put_credential', 0, JSON.stringify({ name: 'tacacs', created }), 9)
+    writeRecords(store.admin, toRecordWrite('credentials', 'tacacs', { name: 'tacacs', created }))
   await put(1)
   expect(await readStates()).toHaveLength(3)
   await put(2)
   await useUpBudget()
-  await store.admin.call('FCALL', 'netq_del_credential', 0, 'tacacs')
+  await writeRecords(store.admin, toRecordWrite('credentials', 'tacacs', undefined))
   expect(await store.admin.exists(getHash())).toBe(0)
 })
 

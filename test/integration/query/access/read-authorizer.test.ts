@@ -15,6 +15,7 @@ import {
 import { readReadAccess } from '../../../../src/store/settings/scalar.ts'
 import { AGENT_SECRET, acceptHost } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar } from '../../../support/setting-edits.ts'
 
 const DIGEST = hash('sha1', AGENT_SECRET)
 const READ_KEY = deriveAgentLogin(AGENT_SECRET).readKey
@@ -111,7 +112,7 @@ it('a read key cannot be used to write', async () => {
 })
 
 it('an agent that awaits approval cannot read', async () => {
-  await call('netq_enrollment', 'approve')
+  await setScalar(store.admin, 'enrollment', 'approve')
   await expect(enroll('leaf01')).rejects.toThrow('needs approval')
   expect(await ask('leaf01', READ_KEY)).toBe(REFUSED)
 })
@@ -128,7 +129,7 @@ it.each([
 
 it.each(['token', 'a mode of a later release'])('%s refuses accepted nodes', async (mode) => {
   await enrollAccepted('leaf01')
-  await call('netq_read_access', mode)
+  await setScalar(store.admin, 'read-access', mode)
   expect(await ask('leaf01', READ_KEY)).toBe('401 reader-needs-token')
 })
 
@@ -143,7 +144,7 @@ it.each([
 })
 
 it('a restore does not change the setting', async () => {
-  await call('netq_read_access', 'token')
+  await setScalar(store.admin, 'read-access', 'token')
   await call('netq_restore', 'begin', 'r1')
   await store.admin.hset(`${keys.staged}c:cluster`, 'id', 'old', 'read-access', 'enrolled')
   await call('netq_restore', 'ready', 'r1')

@@ -2,13 +2,14 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { MAX_DEVICES } from '../../../../src/settings/devices/schema.ts'
+import { buildDeviceEdit } from '../../../../src/settings/devices/server/edits.ts'
 import {
   readCredentials,
   readDevices,
   readDevicesWithCredentials,
 } from '../../../../src/store/settings/devices.ts'
-import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { type FakePoller, startFakePoller } from '../../../support/fake-poller.ts'
+import { configure } from '../../../support/setting-edits.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
 
 const SECRET = 'Tr0ub4dor'
@@ -245,15 +246,15 @@ describe('the store', () => {
       by: '',
       ...more,
     } as const
-    return applySettingEdit(store.handle.redis, 1, 'devices', { do: 'put-device', device, mayMove: true })
+    return configure(store.handle.redis, buildDeviceEdit(device, { mayMove: true }))
   }
 
   test('keeps hostnames and addresses unique', async () => {
     await store.addAgent('leaf01')
     expect((await put('leaf01', '10.1.0.1')).outcome).toBe('AGENT')
-    expect((await put('sw1', '10.1.0.1')).outcome).toBe('ADDED')
-    expect(await put('sw2', '10.1.0.1')).toEqual({ outcome: 'ADDRESS', others: ['sw1'] })
-    expect((await put('sw2', '10.1.0.1', { port: 1161 })).outcome).toBe('ADDED')
+    expect(await put('sw1', '10.1.0.1')).toMatchObject({ outcome: 'OK', hasReplaced: false })
+    expect(await put('sw2', '10.1.0.1')).toMatchObject({ outcome: 'ADDRESS', devices: ['sw1'] })
+    expect(await put('sw2', '10.1.0.1', { port: 1161 })).toMatchObject({ outcome: 'OK', hasReplaced: false })
     expect((await put('sw3', '10.1.0.3', { credential: 'none' })).outcome).toBe('NOCREDENTIAL')
     await expect(store.addAgent('sw1')).rejects.toThrow('sw1')
     expect(await store.handle.redis.call('FCALL', 'netq_accept', 0, 'sw1', 'a'.repeat(40))).toBe('CHANGED')
@@ -302,7 +303,7 @@ describe('the store', () => {
       Object.fromEntries(Array.from({ length: MAX_DEVICES - 1 }, (_, i) => [i, '{}'])),
     )
     expect((await put('sw2', '10.1.0.2')).outcome).toBe('FULL')
-    expect((await put('sw1', '10.1.0.2')).outcome).toBe('UPDATED')
+    expect(await put('sw1', '10.1.0.2')).toMatchObject({ outcome: 'OK', hasReplaced: true })
   })
 })
 

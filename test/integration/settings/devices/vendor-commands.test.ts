@@ -10,10 +10,11 @@ import { createLog } from '../../../../src/base/platform/log.ts'
 import type { Vendor } from '../../../../src/collect/vendors/vendor.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { createRequestServer } from '../../../../src/poller/request-server.ts'
+import { buildDeviceEdit } from '../../../../src/settings/devices/server/edits.ts'
 import { readDevices, readDevicesWithCredentials } from '../../../../src/store/settings/devices.ts'
-import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { skipWithout } from '../../../setup/skip.ts'
+import { configure } from '../../../support/setting-edits.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
 
 const FAKE_VENDOR: Vendor = {
@@ -99,8 +100,8 @@ test('a certificate is pinned with yes, and only an operator replaces the pin', 
   expect((await netq(accept)).out).toContain('Pinned the certificate of sw1')
   expect((await add()).status).toBe(0)
   // As from a server whose replica lags.
-  const edit = { do: 'put-device', device: stale!, mayMove: true, replaces: 0 } as const
-  expect(await applySettingEdit(store.handle.redis, 1, 'devices', edit)).toMatchObject({ outcome: 'CHANGED' })
+  const edit = buildDeviceEdit(stale!, { mayMove: true, replaces: 0 })
+  expect(await configure(store.handle.redis, edit)).toMatchObject({ outcome: 'CHANGED' })
   expect(await readPins()).toEqual([replay.fingerprint])
 })
 

@@ -58,9 +58,11 @@ async function apply(text: string, prune = false) {
     now: Date.now(),
     isAdministrator: true,
   }
-  const { result, edit } = await planConfiguration({ file: 'f.yml', text, prune }, inputs)
-  const guarded = { ...edit, guards: listGuards(inputs.stored) }
-  expect(await applySettingEdit(store.handle.redis, 1, 'configuration', guarded)).toEqual({ outcome: 'OK' })
+  const { result, records } = await planConfiguration({ file: 'f.yml', text, prune }, inputs)
+  const guarded = { records, guards: listGuards(inputs.stored) }
+  expect(await applySettingEdit(store.handle.redis, 1, 'configuration', guarded)).toMatchObject({
+    outcome: 'OK',
+  })
   return result
 }
 

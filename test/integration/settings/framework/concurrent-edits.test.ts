@@ -1,7 +1,9 @@
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { readStoredLabels } from '../../../../src/store/read/labels.ts'
 import { readBlueprint, readThresholdRules } from '../../../../src/store/settings/read.ts'
+import { readApiToken } from '../../../../src/store/settings/tokens.ts'
 import { type ConfigurationApi, createConfigurationApi } from '../../../support/configuration-api.ts'
+import { startStore } from '../../../support/redis.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
 
 const BUSY = 'event: TCA_CPU_UTILIZATION_UPPER, threshold: 90'
@@ -64,6 +66,36 @@ test('a command does not bring back a rule that apply deletes meanwhile', async 
   expect((await first.post('/v1/thresholds/add', { tcaId: 'gone', threshold: 80 })).json().code).toBe(
     'no-tca',
   )
+})
+
+test('two commands that change different rules at once both succeed at their first attempt', async () => {
+  await apply(second, `thresholds: {one: {${BUSY}}, two: {${BUSY}}}`)
+  const writes = overtakeNextWrite(() => second.post('/v1/thresholds/add', { tcaId: 'two', threshold: 72 }))
+  await first.post('/v1/thresholds/add', { tcaId: 'one', threshold: 71 })
+  expect(writes).toHaveBeenCalledOnce()
+  const rules = (await readThresholdRules(store.handle)).filter(({ name }) => ['one', 'two'].includes(name))
+  expect(rules.map(({ threshold }) => threshold)).toEqual([71, 72])
+})
+
+test('two commands that change the same rule at once both take effect', async () => {
+  await apply(second, `thresholds: {shared: {${BUSY}}}`)
+  const writes = overtakeNextWrite(() => store.netq('add tca tca_id shared duration 5m'))
+  await first.post('/v1/thresholds/add', { tcaId: 'shared', threshold: 80 })
+  expect(writes).toHaveBeenCalledTimes(2)
+  expect(await readThresholdRules(store.handle)).toContainEqual(
+    expect.objectContaining({ name: 'shared', threshold: 80, durationMs: 300_000 }),
+  )
+})
+
+test('a token is revoked through a replica that has not received it', async () => {
+  const token = (await store.netq('add api-token leaked')).out.trim()
+  expect(await readApiToken(store.handle, token)).toBeDefined()
+  const lagging = await startStore()
+  onTestFinished(() => lagging.stop())
+  vi.spyOn(store.deps.local, 'redis').mockResolvedValue(lagging.admin)
+  expect((await store.netq('show api-token')).out).not.toContain('leaked')
+  expect(await store.netq('del api-token leaked')).toMatchObject({ status: 0 })
+  expect(await readApiToken(store.handle, token)).toBeUndefined()
 })
 
 test.each([

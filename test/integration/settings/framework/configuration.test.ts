@@ -5,7 +5,6 @@ import { LoginWithheldError } from '../../../../src/collect/driver.ts'
 import { DeviceDirectory } from '../../../../src/poller/device-directory.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { formatApplyResult } from '../../../../src/settings/framework/configuration.ts'
-import { configurationEditSchema } from '../../../../src/settings/framework/configuration-edit.ts'
 import {
   buildJsonSchema,
   exportDocument,
@@ -16,6 +15,7 @@ import {
   listGuards,
   readStoredConfiguration,
 } from '../../../../src/settings/framework/server/stored-configuration.ts'
+import { SETTING_WRITE_RPCS } from '../../../../src/settings/framework/setting-writes.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readLimitsWithAuditDays } from '../../../../src/store/read/audit-log.ts'
 import { encryptEdit } from '../../../../src/store/secrets/edits.ts'
@@ -57,8 +57,8 @@ async function plan(request, isAdministrator = true) {
     now: Date.now(),
     isAdministrator,
   }
-  const { result, edit } = await planConfiguration({ file: 'f.yml', ...request }, inputs)
-  return { result, edit: { ...edit, guards: listGuards(stored) } }
+  const { result, records } = await planConfiguration({ file: 'f.yml', ...request }, inputs)
+  return { result, edit: { records, guards: listGuards(stored) } }
 }
 
 const commit = async ({ edit }) =>
@@ -67,7 +67,7 @@ const commit = async ({ edit }) =>
       handle.redis,
       1,
       'configuration',
-      encryptEdit(handle.readKey(), 'configuration', configurationEditSchema.parse(edit)),
+      encryptEdit(handle.readKey(), 'configuration', SETTING_WRITE_RPCS.configuration.request.parse(edit)),
     )
   ).outcome
 

@@ -1,6 +1,7 @@
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { errorToProblem } from '../../../../src/base/messages/error-http.ts'
+import type { ConfigurationEdit } from '../../../../src/settings/framework/configuration-edit.ts'
 import { NAMED_SETTINGS } from '../../../../src/settings/framework/registry.ts'
 import {
   listSettingNames,
@@ -33,7 +34,7 @@ beforeAll(async () => {
     controller: { secrets: store.secrets, report: async () => ({}), pollPeers: async () => new Map() },
     local: { redis: async () => store.admin },
     peers: {
-      writeSetting(_ip: string, kind: 'named', edit: unknown) {
+      writeSetting(_ip: string, kind: 'configuration', edit: unknown) {
         forwarded.push(edit)
         return applySettingEdit(store.admin, 1, kind, SETTING_WRITE_RPCS[kind].request.parse(edit))
       },
@@ -105,11 +106,11 @@ test.each(cases)(
   }) => {
     const request = { name: 'first', ...body }
     await post(`/v1/${name}/add`, request)
-    expect(forwarded.at(-1)).toMatchObject({ key, do: 'add', record })
+    const [sent] = (forwarded.at(-1) as ConfigurationEdit).records
+    expect(sent).toMatchObject({ hash: key, text: JSON.stringify(record), requires: { is: 'free-name' } })
     const hash = `${store.secrets.prefix}c:${key}`
-    const { digest = 'first' } = forwarded.at(-1) as { digest?: string }
-    expect(digest).toMatch(field)
-    expect(await store.admin.hgetall(hash)).toEqual({ [digest]: JSON.stringify(record) })
+    expect(sent.field).toMatch(field)
+    expect(await store.admin.hgetall(hash)).toEqual({ [sent.field]: JSON.stringify(record) })
     expect((await post(`/v1/${name}/add`, request)).json().code).toBe(taken)
 
     expect((await post(`/v1/${name}/show`, { json: true })).json()[name][0]).toMatchObject({
@@ -122,7 +123,9 @@ test.each(cases)(
     expect((await listSettingNames(deps))[key]).toEqual(['first'])
 
     await post(`/v1/${name}/delete`, request)
-    expect(forwarded.at(-1)).toEqual({ key, do: 'del', name: 'first' })
+    expect(forwarded.at(-1)).toEqual({
+      records: [{ hash: key, field: 'first', text: '', requires: { is: 'known-name' } }],
+    })
     expect(await store.admin.exists(hash)).toBe(0)
     expect((await post(`/v1/${name}/delete`, request)).json().code).toBe(unknown)
     expect(listPrivilegedRoutes().map(({ path }) => path)).toEqual(

@@ -72,7 +72,7 @@ beforeAll(async () => {
       wakeUp() {},
     },
     peers: {
-      writeSetting(_ip: string, kind: 'scalar', edit: object) {
+      writeSetting(_ip: string, kind: 'configuration', edit: object) {
         const { path, request } = SETTING_WRITE_RPCS[kind]
         calls = [[path, edit]]
         return applySettingEdit(redis as never, 1, kind, request.parse(edit))
@@ -94,9 +94,10 @@ it.each(CASES)('$usage is stored through the master', async ({ name, usage, inva
     expect(command.request({ [value]: true })).toEqual({ path, body: { mode: value } })
     const output = (await post(path, { mode: value, json: true })).body
     expect(output.match(/(?<="code":")[\w-]+/g)).toEqual(codes)
+    const edit = { records: [{ hash: 'cluster', field: name, text: value }] }
     expect(calls).toEqual([
-      ['/v1/settings/scalar', { name, value }],
-      ['FCALL', `netq_${name.replace('-', '_')}`, 0, value],
+      ['/v1/settings/configuration', edit],
+      ['FCALL', 'netq_configure', 0, JSON.stringify(edit)],
     ])
     expect(await store.admin.hget(`${store.secrets.prefix}c:cluster`, name)).toBe(value)
   }

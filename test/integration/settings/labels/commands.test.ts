@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { scrapeStore } from '../../../../src/query/metrics/scrape.ts'
-import { applySettingEdit } from '../../../../src/store/settings/write.ts'
+import { writeRecords } from '../../../support/setting-edits.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
 
 let store: ThresholdStore
@@ -77,8 +77,12 @@ test('an import of 2,000 hosts replaces the previous one, and reports the differ
 
 test('concurrent edits are all kept, and the master refuses one that is based on outdated labels', async () => {
   await Promise.all(['a', 'b', 'c'].map((key) => netq(`add label leaf* ${key}=1`)))
-  const outdated = { previous: '', revision: crypto.randomUUID(), text: '{"cli":{},"ansible":{}}' }
-  expect(await applySettingEdit(store.handle.redis, 1, 'labels', outdated)).toEqual({ outcome: 'TAKEN' })
+  const outdated = await writeRecords(
+    store.handle.redis,
+    { hash: 'labels', field: 'text', text: '{"cli":{},"ansible":{}}' },
+    { hash: 'labels', field: 'revision', text: 'next', requires: { is: 'unchanged', previous: '' } },
+  )
+  expect(outdated.outcome).toBe('TAKEN')
   expect(await select('a=1+b=1+c=1')).toEqual(['leaf01', 'leaf02.example.net'])
 })
 

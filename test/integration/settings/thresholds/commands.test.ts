@@ -101,11 +101,11 @@ test('a change does not overwrite a concurrent change, or bring back a deleted r
   await netq(`add tca event_id ${CPU} threshold 90`)
   const [old] = await readStored()
   const replace = () =>
-    applySettingEdit(store.handle.redis, 1, 'named', buildReplaceEdit(thresholdSetting, old!, old))
+    applySettingEdit(store.handle.redis, 1, 'configuration', buildReplaceEdit(thresholdSetting, old!, old))
   await netq(`add tca tca_id ${CPU}_1 threshold 80`)
-  expect(await replace()).toEqual({ outcome: 'TAKEN' })
+  expect(await replace()).toMatchObject({ outcome: 'TAKEN' })
   await netq(`del tca tca_id ${CPU}_1`)
-  expect(await replace()).toEqual({ outcome: 'TAKEN' })
+  expect(await replace()).toMatchObject({ outcome: 'TAKEN' })
   expect(await readStored()).toEqual([])
 })
 

@@ -3,12 +3,14 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
 import type { PendingAgent } from '../../../../src/settings/enrollment/schema.ts'
+import { buildAddEdit, buildDeleteEdit } from '../../../../src/settings/framework/registry.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
+import { configure, setScalar } from '../../../support/setting-edits.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let keys: ReturnType<typeof buildStoreKeys>
@@ -71,9 +73,8 @@ async function push(host: string, session: string, prev: number, ifname: string)
 
 const listPending = async (): Promise<readonly PendingAgent[]> => (await store.reader()).asking()
 const accept = (host: string, digest: string) =>
-  applySettingEdit(store.admin, 1, 'enrollment', { do: 'accept', agents: [{ host, digest }] })
-const setMode = (value: 'open' | 'token' | 'approve') =>
-  applySettingEdit(store.admin, 1, 'scalar', { name: 'enrollment', value })
+  applySettingEdit(store.admin, 1, 'approval', { agents: [{ host, digest }] })
+const setMode = (value: 'open' | 'token' | 'approve') => setScalar(store.admin, 'enrollment', value)
 
 test("the reply to a hello lists the store's ten most recent previous cluster IDs", async () => {
   const ids = Array.from({ length: 13 }, (_, i) => `c${i}`)
@@ -153,7 +154,7 @@ describe('hostname ownership', () => {
     // The approved digest is not the pending agent's, so no agent can write until that one connects.
     expect(await push('leaf01', session, 1, 'swp1')).toBe('FOREIGN')
     expect(await hello('leaf01', other, next)).toBe('NOTADMITTED')
-    expect(await accept('leaf01', hashSecret(other))).toEqual({ outcome: 'OK', changed: [] })
+    expect(await accept('leaf01', hashSecret(other))).toEqual({ changed: [] })
     expect(await listPending()).toEqual([])
     expect(await hello('leaf01', owner)).toBe('NOTADMITTED')
     expect(await hello('leaf01', other, next)).toBe('OK 1')
@@ -168,7 +169,7 @@ describe('hostname ownership', () => {
     await hello('leaf01', owner)
     await hello('leaf01', rogue)
     await hello('leaf01', intended)
-    expect(await accept('leaf01', hashSecret(intended).slice(0, 16))).toEqual({ outcome: 'OK', changed: [] })
+    expect(await accept('leaf01', hashSecret(intended).slice(0, 16))).toEqual({ changed: [] })
     expect(await hello('leaf01', rogue)).toBe('NOTADMITTED')
     expect(await hello('leaf01', intended)).toBe('OK 0')
     expect(await store.admin.hget(keys.owners, 'leaf01')).toBe(hashSecret(intended))
@@ -235,7 +236,7 @@ describe('hostname ownership', () => {
     const notifier = await store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
     for (const redis of [network, notifier]) {
       await expect(redis.call('FCALL', 'netq_accept', 0, 'leaf01', hashSecret(other))).rejects.toThrow()
-      await expect(redis.call('FCALL', 'netq_enrollment', 0, 'approve')).rejects.toThrow()
+      await expect(setScalar(redis, 'enrollment', 'approve')).rejects.toThrow()
       await expect(redis.hset(keys.cluster, 'enrollment', 'approve')).rejects.toThrow()
     }
     expect(await hello('leaf01', other)).toBe('NOTADMITTED')
@@ -255,7 +256,7 @@ describe('enrollment', () => {
     expect(await hello('leaf04', newAgent())).toBe('NOTADMITTED')
     expect((await listPending()).map(({ hostname }) => hostname)).toEqual(['leaf03', 'leaf04'])
     expect(await store.admin.smembers(keys.hosts)).not.toContain('leaf03')
-    expect(await accept('leaf03', hashSecret(fresh))).toEqual({ outcome: 'OK', changed: [] })
+    expect(await accept('leaf03', hashSecret(fresh))).toEqual({ changed: [] })
     expect(await hello('leaf03', newAgent())).toBe('NOTADMITTED')
     expect(await hello('leaf03', fresh)).toBe('OK 0')
     await setMode('open')
@@ -266,10 +267,9 @@ describe('enrollment', () => {
     await setMode('token')
     const token = generateEnrollmentToken()
     const digest = hashEnrollmentToken(token)
+    const storage = { key: 'enrollment-tokens', maxRecords: 100 }
     const fixture = { name: 'rack7', created: 7, by: 'alice on 10.0.0.5' }
-    expect(
-      await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: fixture }),
-    ).toMatchObject({
+    expect(await configure(store.admin, buildAddEdit(storage, fixture, digest))).toMatchObject({
       outcome: 'OK',
     })
     const fresh = newAgent()
@@ -278,11 +278,11 @@ describe('enrollment', () => {
     expect(await hello('leaf01', { ...fresh, token })).toBe('OK 0')
     expect(await listPending()).toEqual([])
     expect(await hello('leaf01', fresh)).toBe('OK 0')
-    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'del', name: 'rack7' })
+    await configure(store.admin, buildDeleteEdit(storage, 'rack7'))
     expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
     expect(await hello('leaf01', fresh)).toBe('OK 0')
     const expired = { ...fixture, until: Date.now() - 1 }
-    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: expired })
+    await configure(store.admin, buildAddEdit(storage, expired, digest))
     expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
   })
 

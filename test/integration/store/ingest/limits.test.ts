@@ -6,6 +6,7 @@ import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lu
 import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar, writeRecords } from '../../../support/setting-edits.ts'
 import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -222,7 +223,7 @@ test('a throttled agent gets a readable reason and a retry delay', async () => {
 test('a network client cannot set limits', async () => {
   await tend('rows=1')
   await expect(network.call('FCALL', 'netq_tend', 0, '')).rejects.toThrow()
-  await expect(network.call('FCALL', 'netq_limit', 0, 'rows', '9')).rejects.toThrow()
+  await expect(writeRecords(network, { hash: 'limits', field: 'rows', text: '9' })).rejects.toThrow('NOPERM')
   expect(await store.admin.hget(keys.cluster, 'limits')).toBe('rows=1')
 })
 
@@ -243,7 +244,7 @@ test('a full store can still be upgraded and closed to new hosts', async () => {
   await admin.config('SET', 'maxmemory', 1)
   expect(await loadLuaLibrary(admin, secrets.prefix)).toBe(true)
   await expect(admin.set('more', '')).rejects.toThrow(/^OOM/)
-  expect(await admin.call('FCALL', 'netq_enrollment', 0, 'approve')).toBe('OK')
+  expect((await setScalar(admin, 'enrollment', 'approve')).outcome).toBe('OK')
   expect(await admin.call('FCALL', 'netq_accept', 0, 'leaf01', 'ab'.repeat(20))).toBe('OK')
 })
 

@@ -3,16 +3,16 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { writeServiceSecrets } from '../../../../src/base/config/secrets.ts'
 import { AofSnapshot } from '../../../../src/cluster/backup/aof-snapshot.ts'
 import { ClearTextRewriter } from '../../../../src/cluster/backup/clear-text-rewrite.ts'
-import {
-  NotifierRedisConnections,
-  VersionConflictError,
-} from '../../../../src/notifier/store/notifier-store.ts'
+import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
+import { NotifierRedisConnections } from '../../../../src/notifier/store/notifier-store.ts'
+import { publishNotifierSettings } from '../../../../src/settings/notifier/server/editor.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { migrateStore } from '../../../../src/store/migrations/migrate-store.ts'
 import { readStoredHashes } from '../../../../src/store/migrations/read.ts'
 import { SECRET_HASHES } from '../../../../src/store/secrets/fields.ts'
 import { decryptHashes } from '../../../../src/store/secrets/records.ts'
 import { startStore } from '../../../support/redis.ts'
+import { createSingleServer } from '../../../support/setting-edits.ts'
 
 const CHANNEL = { name: 'ops', type: 'slack', webhook: 'https://example.net/sesame' }
 const TEXT = JSON.stringify({ 'notifier-integrations': [CHANNEL] })
@@ -49,13 +49,23 @@ test('notifier settings stay readable for the previous release until then, and n
   const connections = new NotifierRedisConnections(store.paths, readKey)
   onTestFinished(() => connections.close())
   const notifier = await connections.store()
-  const version = await notifier.publish(4, TEXT, ['ops'])
-  expect((await readStored()).settings.text).toBe(TEXT)
+  const { prefix } = store.secrets
+  // Stands in for the library of the previous release.
+  const library = `#!lua name=netq
+    redis.register_function('netq_settings', function(_, args)
+      return redis.call('HSET', '${prefix}c:settings', 'version', args[1] + 1, 'text', args[2])
+    end)`
+  await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', library)
+  const master = async () => createLocalMasterStore(notifier, async () => {})
+  const deps = { cluster: createSingleServer(store), view: async () => ({}), master } as never
+  expect(await publishNotifierSettings(deps, 4, TEXT)).toBe(true)
+  expect((await readStored()).settings).toEqual({ version: '5', text: TEXT })
   await migrate()
-  await expect(notifier.publish(version, TEXT, ['ops'])).rejects.toThrow(VersionConflictError)
-  expect(await notifier.settings()).toEqual({ version: version + 1, text: TEXT })
+  expect(await publishNotifierSettings(deps, 5, TEXT)).toBe(false)
+  expect(await notifier.publishUnmigrated(6, TEXT, ['ops'])).toBe(false)
+  expect(await notifier.settings()).toEqual({ version: 6, text: TEXT })
   const migrated = (await readStored()).settings.text
-  await notifier.publish(version + 1, TEXT, ['ops'])
+  expect(await publishNotifierSettings(deps, 6, TEXT)).toBe(true)
   expect((await readStored()).settings.text).toBe(migrated)
 })
 

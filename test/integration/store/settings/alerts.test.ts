@@ -5,6 +5,7 @@ import { readAlertNotifications, readAlerts } from '../../../../src/store/read/a
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { createAlert } from '../../../support/query/sample-alerts.ts'
 import { startStore } from '../../../support/redis.ts'
+import { setScalar } from '../../../support/setting-edits.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
 let store: Store
@@ -24,7 +25,7 @@ it('alert notifications are on in a new store, and stay off in that of an older 
   await store.admin.hdel(toHandle(store).keys.cluster, 'alert-notifications')
   await initialize(store)
   expect(await isOn()).toBe(false)
-  await applySettingEdit(store.admin, 1, 'scalar', { name: 'alert-notifications', value: 'on' })
+  await setScalar(store.admin, 'alert-notifications', 'on')
   expect(await isOn()).toBe(true)
 })
 
@@ -39,9 +40,9 @@ it("a restore adopts the backup's alert notifications, unless an operator has ch
   }
   await backup.admin.hdel(toHandle(backup).keys.cluster, 'alert-notifications')
   expect(await restore()).toBe(false)
-  await applySettingEdit(backup.admin, 1, 'scalar', { name: 'alert-notifications', value: 'on' })
+  await setScalar(backup.admin, 'alert-notifications', 'on')
   expect(await restore()).toBe(true)
-  await applySettingEdit(store.admin, 1, 'scalar', { name: 'alert-notifications', value: 'off' })
+  await setScalar(store.admin, 'alert-notifications', 'off')
   expect(await restore()).toBe(false)
 })
 

@@ -1,8 +1,8 @@
-import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { apiTokenSetting } from '../../../../src/settings/api-tokens/schema.ts'
 import { backupRecipientSetting } from '../../../../src/settings/backup-recipients/schema.ts'
-import type { NamedSettingEdit } from '../../../../src/settings/framework/registry.ts'
+import type { ConfigurationEdit } from '../../../../src/settings/framework/configuration-edit.ts'
+import { buildAddEdit, buildDeleteEdit } from '../../../../src/settings/framework/registry.ts'
 import { siteSetting } from '../../../../src/settings/sites/schema.ts'
 import { snapshotSetting } from '../../../../src/settings/snapshots/schema.ts'
 import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
@@ -12,6 +12,7 @@ import { readNamedRecord, readNamedRecords } from '../../../../src/store/setting
 import { generateApiToken, hashApiToken, readApiToken } from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
+import { configure } from '../../../support/setting-edits.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let keys: ReturnType<typeof buildStoreKeys>
@@ -24,14 +25,9 @@ beforeEach(async () => {
   await store.admin.del(keys.control(apiTokenSetting.key))
 })
 
-const add = (name: string, text: string): NamedSettingEdit => ({
-  key: 'tokens',
-  do: 'add',
-  digest: hashApiToken(text),
-  record: { name, created: 7, by: 'alice on 10.0.0.5' },
-})
-const edit = async (change: NamedSettingEdit) =>
-  (await applySettingEdit(store.admin, 1, 'named', change)).outcome
+const add = (name: string, text: string): ConfigurationEdit =>
+  buildAddEdit(apiTokenSetting, { name, created: 7, by: 'alice on 10.0.0.5' }, hashApiToken(text))
+const edit = async (change: ConfigurationEdit) => (await configure(store.admin, change)).outcome
 /** Connects as the read-only user, like netqd. */
 async function asReader() {
   const redis = await store.as({ username: READER_USER, password: store.secrets.reader })
@@ -48,14 +44,14 @@ test('an API token is found only by its exact value, until it is deleted', async
   expect(JSON.stringify(await store.admin.hgetall(keys.control(apiTokenSetting.key)))).not.toContain(
     text.slice(5),
   )
-  expect(await edit({ key: 'tokens', do: 'del', name: 'dashboard' })).toBe('OK')
+  expect(await edit(buildDeleteEdit(apiTokenSetting, 'dashboard'))).toBe('OK')
   expect(await readApiToken(reader, text)).toBeUndefined()
-  expect(await edit({ key: 'tokens', do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
+  expect(await edit(buildDeleteEdit(apiTokenSetting, 'dashboard'))).toBe('UNKNOWN')
 })
 
 const addRestricted = (text: string, limits: object) => {
   const record = { name: 'limited', created: 1_798_000_000_123, by: 'alice on 10.0.0.5', ...limits }
-  return edit({ key: 'tokens', do: 'add', digest: hashApiToken(text), record })
+  return edit(buildAddEdit(apiTokenSetting, record, hashApiToken(text)))
 }
 
 test('a restricted token of 0.5.0 is found under its other digest, but never without its restrictions', async () => {
@@ -63,7 +59,7 @@ test('a restricted token of 0.5.0 is found under its other digest, but never wit
   const reader = await asReader()
   await addRestricted(`restricted ${text}`, { scopes: ['check'] })
   expect(await readApiToken(reader, text)).toMatchObject({ scopes: ['check'] })
-  await edit({ key: 'tokens', do: 'del', name: 'limited' })
+  await edit(buildDeleteEdit(apiTokenSetting, 'limited'))
   await addRestricted(`restricted ${text}`, {})
   expect(await readApiToken(reader, text)).toBeUndefined()
 })
@@ -102,36 +98,33 @@ test('token names are unique, and there are at most 100 tokens', async () => {
 test('a snapshot has a unique name, and is found by it', async () => {
   const buildSnapshot = (name: string, time: number) => ({ name, time, created: 7, by: 'alice on 10.0.0.5' })
   const snapshot = buildSnapshot('before-upgrade', 5)
-  expect(await edit({ key: 'snapshots', do: 'add', record: snapshot })).toBe('OK')
-  expect(await edit({ key: 'snapshots', do: 'add', record: buildSnapshot('before-upgrade', 6) })).toBe(
-    'TAKEN',
-  )
-  expect(await edit({ key: 'snapshots', do: 'add', record: buildSnapshot('outage', 4) })).toBe('OK')
+  expect(await edit(buildAddEdit(snapshotSetting, snapshot))).toBe('OK')
+  expect(await edit(buildAddEdit(snapshotSetting, buildSnapshot('before-upgrade', 6)))).toBe('TAKEN')
+  expect(await edit(buildAddEdit(snapshotSetting, buildSnapshot('outage', 4)))).toBe('OK')
   const reader = await asReader()
   expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toEqual(snapshot)
   expect(await readNamedRecords(reader, snapshotSetting)).toMatchObject([{ name: 'outage' }, snapshot])
   expect(await readNamedRecords(reader, apiTokenSetting)).toEqual([])
-  expect(await edit({ key: 'snapshots', do: 'del', name: 'before-upgrade' })).toBe('OK')
-  expect(await edit({ key: 'snapshots', do: 'del', name: 'before-upgrade' })).toBe('UNKNOWN')
+  expect(await edit(buildDeleteEdit(snapshotSetting, 'before-upgrade'))).toBe('OK')
+  expect(await edit(buildDeleteEdit(snapshotSetting, 'before-upgrade'))).toBe('UNKNOWN')
   expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toBeUndefined()
 })
 
 test('a suppression is stored in full and is visible to readers', async () => {
   const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
-  expect(await edit({ key: 'suppressions', do: 'add', record: suppression })).toBe('OK')
-  expect(await edit({ key: 'suppressions', do: 'add', record: suppression })).toBe('TAKEN')
+  expect(await edit(buildAddEdit(suppressionSetting, suppression))).toBe('OK')
+  expect(await edit(buildAddEdit(suppressionSetting, suppression))).toBe('TAKEN')
   expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([suppression])
-  expect(await edit({ key: 'suppressions', do: 'del', name: 'spare' })).toBe('OK')
+  expect(await edit(buildDeleteEdit(suppressionSetting, 'spare'))).toBe('OK')
   expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([])
 })
 
 test('neither a network client nor a service can create a token', async () => {
-  const args = ['tokens', 'add', 'mine', randomBytes(32).toString('hex'), '{"name":"mine"}']
   const notifier = { username: NOTIFIER_USER, password: store.secrets.notifier }
   const reader = { username: READER_USER, password: store.secrets.reader }
   for (const login of [undefined, notifier, reader]) {
     const redis = await store.as(login)
-    await expect(redis.call('FCALL', 'netq_token', 0, ...args)).rejects.toThrow()
+    await expect(configure(redis, add('mine', generateApiToken()))).rejects.toThrow()
     await expect(redis.hset(keys.control(apiTokenSetting.key), 'x', 'y')).rejects.toThrow()
   }
   expect(await store.admin.exists(keys.control(apiTokenSetting.key))).toBe(0)
@@ -168,7 +161,7 @@ test('a restore does not bring backup recipients or sites', async () => {
 test('an expired suppression frees its name and its slot', async () => {
   await store.admin.del(keys.control(suppressionSetting.key))
   const suppress = (name: string, until = Date.now() + 3_600_000) =>
-    edit({ key: 'suppressions', do: 'add', record: { name, check: 'bgp', created: 7, by: 'alice', until } })
+    edit(buildAddEdit(suppressionSetting, { name, check: 'bgp', created: 7, by: 'alice', until }))
   for (const name of ['monday', 'tuesday']) await suppress(name, 8)
   expect([await suppress('tuesday'), await suppress('tuesday')]).toEqual(['OK', 'TAKEN'])
   for (let i = 0; i < 99; i++) expect(await suppress(`s${i}`)).toBe('OK')

@@ -3,6 +3,8 @@ import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { listRestoreItems } from '../../../../src/settings/framework/restore-rules.ts'
 import { SECTIONS } from '../../../../src/settings/framework/server/sections.ts'
+import { SETTING_HASHES } from '../../../../src/settings/framework/setting-hashes.ts'
+import { SETTING_WRITE_RPCS } from '../../../../src/settings/framework/setting-writes.ts'
 
 const source = resolve(import.meta.dirname, '../../../../src')
 const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
@@ -14,8 +16,19 @@ const listSettingFiles = (code: RegExp) =>
 
 it('only the edit loop sends a setting to the master', () => {
   expect(listSettingFiles(/\b(writeSetting\w*|applySettingEdit)\b|FCALL|redis\.(hset|hdel|del)\b/)).toEqual([
+    // It changes which agent owns a hostname, which is no setting.
+    'settings/enrollment/server/accept-agents.ts',
     'settings/framework/server/edit-loop.ts',
   ])
+})
+
+it('one peer call writes every setting', () => {
+  const others = ['approval', 'logins', 'tokenUse', 'audit', 'alertAcknowledgment']
+  expect(Object.keys(SETTING_WRITE_RPCS)).toEqual(['configuration', ...others])
+})
+
+it('the master accepts the hash of every section', () => {
+  expect(SECTIONS.filter(({ hash }) => !SETTING_HASHES.has(hash))).toEqual([])
 })
 
 it('only the edit loop waits to try an edit again', () => {
@@ -29,8 +42,8 @@ it('other code sends the master only what is no setting', () => {
     .filter(({ path }) => !path.startsWith('settings/'))
     .flatMap(({ text }) =>
       [...text.matchAll(/\bwriteSetting\w*\([^()]*?(?:\(\w*\)[^()]*?)?, '([\w-]+)'/g)].map(([, kind]) =>
-        // The records of planned changes share their peer call with the named settings.
-        kind === 'named' && text.includes('changeSetting') ? 'change' : kind,
+        // The records of planned changes are stored like the named settings.
+        kind === 'configuration' && text.includes('changeSetting') ? 'change' : kind,
       ),
     )
   expect([...new Set(written)].sort()).toEqual([
