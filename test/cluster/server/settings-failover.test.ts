@@ -2,7 +2,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { SCALAR_SETTINGS } from '../../../src/settings/framework/scalar-settings.ts'
+import { SETTING_HASHES } from '../../../src/settings/framework/setting-hashes.ts'
 import { SETTING_DIRECTORIES } from '../../../src/settings/index.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { generateAgeKey } from '../../support/age.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { FakeOidcProvider } from '../../support/fake-oidc-provider.ts'
@@ -11,6 +16,8 @@ import { until } from '../../support/until.ts'
 const INPUT_FILES = {
   'intent.yml': 'rules:\n  internet:\n    from: role=leaf\n    reach: 0.0.0.0/0\n',
   'plan.dot': 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1"\n}\n',
+  'profile.yml':
+    'profiles:\n  acme:\n    match: [1.3.6.1.4.1.32473]\n    cpu: [{percent: 1.3.6.1.4.1.32473.3.1.0}]\n',
   'hosts.json': JSON.stringify({
     _meta: { hostvars: { leaf02: { site: 'ams' } } },
     all: { hosts: ['leaf02'] },
@@ -43,11 +50,14 @@ const CASES: Case[] = [
   ['intent', 'add intent <folder>/intent.yml', 'show intent', /reach: 0\.0\.0\.0\/0/],
   ['devices', 'add credential campus snmp-v2c community sesame', 'show credentials', /^campus /m],
   ['devices', 'add device 127.0.0.1 credential campus name sw1 port 9 force', 'show devices', /^sw1 /m],
+  ['devices', 'apply <folder>/profile.yml', 'export', /^profiles:\s+acme:/m],
   ['notifier', 'add channel slack ops webhook http://127.0.0.1:9/', 'show channels', /^ops +slack /m],
   ['notifier', 'silence leaf09 for 1h', 'show silences', /hostname: leaf09/],
   ['api-tokens', 'add api-token dashboard', 'show api-token', /^dashboard /m],
   ['backup-recipients', 'add backup-recipient vault key <recipient>', 'show backup-recipient', /^vault /m],
   ['snapshots', 'add snapshot before', 'show snapshot', /^before /m],
+  // A planned change has no directory. It marks a time, as a snapshot does.
+  ['snapshots', 'change begin recabling', 'change list', /^recabling /m],
   ['suppressions', 'add suppression spare check interfaces about swp3*', 'show suppression', /^spare /m],
   ['validations', 'add validation peering type bgp every 5m', 'config ts show validation', /^peering +bgp /m],
   ['sites', 'add site london local', 'show site', /^london /m],
@@ -92,6 +102,17 @@ test.for(CASES)('%s is written through a replica: %s', async ([, write, read, ex
     expect(await netq('ts02', write.replace('<issuer>', issuer))).toMatchObject({ status: 0 })
   }
   for (const name of ['ts01', 'ts02']) await expectShown(name, read, expected)
+})
+
+// A directory can have several settings.
+test('the cases have written every hash of settings and every scalar setting', async () => {
+  const master = await cluster.master()
+  const keys = buildStoreKeys(readSecrets(master.paths)!.prefix)
+  for (const hash of SETTING_HASHES.keys())
+    expect(await callAsAdmin(master, 'redis', 'EXISTS', keys.control(hash)), hash).toBe(1)
+  expect(await callAsAdmin(master, 'redis', 'HKEYS', keys.cluster)).toEqual(
+    expect.arrayContaining(SCALAR_SETTINGS.map(({ name }) => `${name}-chosen`)),
+  )
 })
 
 describe('after a failover', () => {
