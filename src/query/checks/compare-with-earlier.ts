@@ -224,17 +224,18 @@ function mergeVanished(
   vanished: readonly CheckFinding[],
 ): FindingChange[] {
   const gone = new Set(vanished.map(toFindingKey))
-  const [healed, others] = [true, false].map((wanted) =>
+  const selectByHealing = (wanted: boolean) =>
     changes.filter(
       ({ change, finding }) => (change === 'healed' && gone.has(toFindingKey(finding))) === wanted,
-    ),
-  )
-  const wasFailing = new Set(healed!.map(({ finding }) => toFindingKey(finding)))
+    )
+  const healed = selectByHealing(true)
+  const others = selectByHealing(false)
+  const wasFailing = new Set(healed.map(({ finding }) => toFindingKey(finding)))
   const toChange = (finding: CheckFinding): FindingChange => ({
     finding,
     change: wasFailing.has(toFindingKey(finding)) ? 'not judged any more' : 'new',
   })
-  return [...others!, ...vanished.map(toChange)]
+  return [...others, ...vanished.map(toChange)]
 }
 
 const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) => {

@@ -67,9 +67,9 @@ export class TableLayout {
   /** A cell that is wider than any measured one shifts the rest of its line. */
   formatRows(rows: TableRows): string {
     const { maxLength, widths } = this
-    const [formatCell, measure] = isAscii(rows)
-      ? [truncate, countUnits]
-      : [truncatePrintable, countCharacters]
+    const isAllAscii = isAscii(rows)
+    const formatCell = isAllAscii ? truncate : truncatePrintable
+    const measure = isAllAscii ? countUnits : countCharacters
     const padCell = (raw: string, column: number) => {
       const cell = formatCell(raw, maxLength)
       return cell + ' '.repeat(Math.max(0, widths[column]! - measure(cell)))

@@ -63,8 +63,8 @@ async function startFakeServer(respond: Respond) {
 const reply =
   (body: object | string, headers: Record<string, string> = {}, status = 200): Respond =>
   (response) => {
-    const [type, content] =
-      typeof body === 'string' ? ['text/plain', body] : ['application/json', `${JSON.stringify(body)}\n`]
+    const type = typeof body === 'string' ? 'text/plain' : 'application/json'
+    const content = typeof body === 'string' ? body : `${JSON.stringify(body)}\n`
     response.writeHead(status, { 'content-type': type, [NOTE_CODES_HEADER]: '', ...headers }).end(content)
   }
 
