@@ -40,6 +40,8 @@ export type CommandMatch = { readonly command: CliCommand; readonly args: QueryA
 interface UsageProblem {
   readonly problem: string
   readonly usage: readonly string[]
+  /** Set if the problem leads up to the usage lines, and is incomplete without them. */
+  readonly announcesUsage?: true
   /** Set if the input is a single unknown word that could be a hostname. */
   readonly host?: string
 }
@@ -51,8 +53,8 @@ export function formatUsageProblem(found: CommandMatch): string {
 }
 
 /** Returns the error as one line, which includes the commands if it announces them. */
-export const toSentence = ({ problem, usage }: UsageProblem): string =>
-  problem.endsWith(':') ? `${problem} ${usage.join('; ')}` : problem
+export const toSentence = ({ problem, usage, announcesUsage }: UsageProblem): string =>
+  announcesUsage ? `${problem} ${usage.join('; ')}` : problem
 
 const MAX_USAGE_LINES = 6
 
@@ -115,6 +117,7 @@ function diagnoseKeywordAsHost(commands: Commands, [host = '', ...rest]: Words):
   if (found.args.hostname !== undefined) return undefined
   return {
     problem: `${quoteWordsForError([host])} is a keyword. To select a host of that name, write it as a pattern:`,
+    announcesUsage: true,
     usage: [toPrintable(`netq '${host.slice(0, -1)}[${host.at(-1)}]' ${rest.join(' ')}`)],
   }
 }
@@ -125,7 +128,12 @@ function diagnoseHabit(commands: Commands, words: Words): UsageProblem | undefin
   const advice = adviseOnOtherTool(words, createCommandPrefixTest(commands))
   if (advice) {
     const problem = `${unknown} ${advice.purpose}, run:`
-    return { problem, usage: advice.commands, ...(words.length === 1 && { host: words[0]! }) }
+    return {
+      problem,
+      announcesUsage: true,
+      usage: advice.commands,
+      ...(words.length === 1 && { host: words[0]! }),
+    }
   }
   // A single word gets suggestions from all commands.
   if (words.length < 2 || isMistypedKeyword(commands, words)) return undefined
@@ -185,6 +193,7 @@ const SITE_TOKEN_PROBLEM: UsageProblem = {
 
 const suggestAcceptance = (id = ''): UsageProblem => ({
   problem: 'an alert resolves when its fault ends. To close it by accepting the present state, run:',
+  announcesUsage: true,
   usage: [`netq accept alert ${/^\d+$/.test(id) ? id : '<alert-id>'}`],
 })
 
@@ -329,7 +338,8 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   const unprefixed = words[0] === 'config' && words[1] === 'ts' ? words.slice(2) : []
   // Not findCommand: its diagnosis would put `config ts` back, and come here again.
   const misplaced =
-    unprefixed.length > 1 && (matchCommand(commands, unprefixed) ?? matchObjectForm(commands, unprefixed, true))
+    unprefixed.length > 1 &&
+    (matchCommand(commands, unprefixed) ?? matchObjectForm(commands, unprefixed, true))
   if (misplaced && 'command' in misplaced)
     return { problem: formatUnknown(unprefixed.join(' ')), usage: formatUsageLines(misplaced.command) }
   const [first = '', ...rest] = words

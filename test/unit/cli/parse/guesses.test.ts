@@ -62,6 +62,7 @@ describe('the vocabulary of another tool', () => {
     const found = find(typed)
     expect(found.usage).toContain(`netq ${meant}`)
     expect(toSentence(found)).toContain(`netq ${meant}`)
+    expect(toSentence({ ...found, problem: `${found.problem} Reworded.` })).toContain(`netq ${meant}`)
     const invalid = found.usage
       .map((line) => line.slice('netq '.length).replace(/<([\w-]+)>/g, (_, name) => SAMPLE_VALUES[name]))
       .filter((line) => !line.includes('--') && 'problem' in find(line))
