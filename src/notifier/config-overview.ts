@@ -43,7 +43,7 @@ export interface NotifierOverview {
   readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
   /** The errors in the local netq.yml, one line each. */
   readonly mistakes: readonly string[]
-  /** The YAML tags and proxy variables that this server ignores, one line each. */
+  /** The doubtful settings, and the proxy variables that this server ignores, one line each. */
   readonly warnings?: readonly string[]
 }
 

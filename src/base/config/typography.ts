@@ -1,4 +1,4 @@
-/** Finds what comes with text that is copied from a web page or a word processor, and only looks like ASCII. */
+/** Finds the characters that only look like ASCII, and come from a web page or a word processor. */
 
 const UNUSUAL_SPACE = /[\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000]/
 const INVISIBLE = /[\0-\b\v-\x1f\x7f\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/

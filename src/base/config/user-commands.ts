@@ -90,8 +90,8 @@ const isArgumentList = (command: string | readonly string[]): boolean =>
   Array.isArray(command) && command.length > 1
 
 /**
- * As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. To YAML,
- * the shell test `[ -e /run/x ]` is such a list too.
+ * As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. To
+ * YAML, the shell test `[ -e /run/x ]` is such a list too.
  */
 function toCommandLine(command: string | readonly string[]): string {
   if (typeof command === 'string') return command

@@ -71,7 +71,7 @@ export interface AgentReportedInfo {
   readonly unseen?: UnseenSubjects
   /** The number of rows omitted from each table that exceeds the agent's row limit. */
   readonly leftOut?: Readonly<Record<string, number>>
-  /** The number of configuration files and YAML tags that the agent ignored at its start, if any. */
+  /** The number of configuration files and YAML tags that an agent of 0.5.0 ignored at its start. */
   readonly configWarnings?: number
   /** The labels in the node's netq.yml, if any. */
   readonly labels?: Readonly<Record<string, string>>

@@ -16,7 +16,9 @@ const UNRESOLVED_FORMS = [
   },
 ]
 
-/** Returns the rest of a sentence about a value that is plainly not the secret itself. It does not quote it. */
+/**
+ * Returns the rest of a sentence about a value that is plainly not the secret itself. It does not quote it.
+ */
 export function describeUnresolvedSecret(secret: string): string | undefined {
   const problem = UNRESOLVED_FORMS.find(({ pattern }) => pattern.test(secret))?.problem
   return problem && `${problem}. If it is the real secret, put it in a file, and give \${file:PATH}`
