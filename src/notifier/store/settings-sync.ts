@@ -65,7 +65,7 @@ export class NotifierSettingsSync {
   needsRetry = false
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
-  /** The ignored YAML tags and the doubtful rules in the file, one line each. */
+  /** The doubtful settings in the file, one line each. */
   warnings: readonly string[] = []
 
   /** @param onFilePublished called with the new version when an edit of the file has taken effect */

@@ -40,7 +40,7 @@ export function registerCustomCheckRoute(
 interface CustomCheckSource {
   /** Rejects with a configuration error if the checks are invalid. */
   load(): Promise<readonly CustomCheck[]>
-  /** The files and YAML tags that the last load ignored, one line each. */
+  /** What can never match in the last load, one line each. */
   readonly warnings: readonly string[]
 }
 
