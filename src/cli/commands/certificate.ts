@@ -4,7 +4,7 @@ import {
   showCertificateRoute,
 } from '../../access/definitions/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { readPemFiles } from '../core/pem-files.ts'
+import { readPemFile } from '../core/pem-files.ts'
 
 /** Commands for the certificate of the console and the REST API. Each affects only the server it runs on. */
 export const certificateCommands: AdminCommandSpecs = {
@@ -17,13 +17,10 @@ export const certificateCommands: AdminCommandSpecs = {
     examples: ['netq config ts add certificate fullchain.pem key privkey.pem'],
     readsFile: true,
     route: addCertificateRoute,
-    body: (args) => {
-      const [certificate, privateKey] = readPemFiles(
-        [String(args.file), 'certificate'],
-        [String(args['key-file']), 'key'],
-      )
-      return { certificate, privateKey }
-    },
+    body: (args) => ({
+      certificate: readPemFile(String(args.file), 'certificate'),
+      privateKey: readPemFile(String(args['key-file']), 'key'),
+    }),
   },
   'config ts show certificate': {
     summary: "Show the certificate of this server's console and REST API, with its names and expiry",

@@ -1,14 +1,24 @@
+import { attempt, succeeds } from '../../base/attempt.ts'
+import { decodeUserText } from '../../base/config/text-decoding.ts'
 import { UserError } from '../../base/messages/exit-status.ts'
-import { adviseOnFormat, type PemContent } from '../../base/platform/net/certificate-formats.ts'
 import { readKeyBytes } from './key-files.ts'
-import { decodeUserFile } from './user-files.ts'
 
-/** Throws UserError with the advice for each file that has another format. The server validates the rest. */
-export function readPemFiles(...files: (readonly [path: string, wanted: PemContent])[]): string[] {
-  const contents = files.map(([path]) => readKeyBytes(path))
-  const advice = files.flatMap(([path, wanted], i) => adviseOnFormat(path, contents[i]!, wanted) ?? [])
-  if (advice.length > 0) throw new UserError(`${advice.join('.\n')}. Nothing was changed.`)
-  return files.map(([path], i) => decodeUserFile(path, contents[i]!))
+const CONTENTS = {
+  certificate: 'a certificate in PEM format, which starts with -----BEGIN CERTIFICATE-----',
+  key: 'a private key in PEM format without a passphrase',
 }
 
-export const readCaFile = (path: string): string => readPemFiles([path, 'certificate'])[0]!
+/** Throws UserError, which never quotes the file, unless it has that content. The server validates the rest. */
+export function readPemFile(path: string, wanted: keyof typeof CONTENTS): string {
+  const bytes = readKeyBytes(path)
+  // A binary format, such as DER, gets the same error as any other.
+  const text = attempt(() => decodeUserText(path, bytes), '')
+  // An import would slow down the start of every command.
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule('node:crypto')
+  if (succeeds(() => (wanted === 'key' ? createPrivateKey(text) : new X509Certificate(text)))) return text
+  throw new UserError(
+    `${path} does not contain ${CONTENTS[wanted]}. Nothing was changed. Check the file, or convert it to PEM with openssl.`,
+  )
+}
+
+export const readCaFile = (path: string): string => readPemFile(path, 'certificate')

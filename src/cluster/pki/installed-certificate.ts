@@ -1,8 +1,7 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { readFileIfExists, readIfRegularFile, replaceFile, syncDirectory } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
-import { adviseOnFormat, type PemContent } from '../../base/platform/net/certificate-formats.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
@@ -112,8 +111,6 @@ export class InstalledCertificate {
     if (sources + copy !== this.settledState && (certificate ?? key ?? copy) !== undefined) {
       if (certificate === undefined) throw new Error(`${operatorCertificate} is missing`)
       if (key === undefined) throw new Error(`${operatorKey} is missing`)
-      requirePemFormat(operatorCertificate, 'certificate')
-      requirePemFormat(operatorKey, 'key')
       const pem = combinePemFiles({ certificate, key })
       if (pem !== copy) {
         requireCurrentChain(pem, now)
@@ -141,11 +138,6 @@ function readSource(path: string): string | undefined {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > MAX_KEY_FILE_BYTES)
     throw new Error(`${path} exceeds ${MAX_KEY_FILE_BYTES / 1000} kB`)
   return readFileIfExists(path)
-}
-
-function requirePemFormat(path: string, wanted: PemContent): void {
-  const advice = adviseOnFormat(path, readFileSync(path), wanted)
-  if (advice) throw new Error(advice)
 }
 
 function describeIfValid(pem: string): CertificateDetails | undefined {
