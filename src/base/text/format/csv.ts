@@ -1,3 +1,5 @@
+import Papa from 'papaparse'
+
 /** Null is written as an empty cell. */
 export type CsvCell = string | number | null
 
@@ -8,12 +10,13 @@ export interface CsvDialect {
   readonly isRaw?: boolean
 }
 
-/** Spreadsheets skip leading blanks, and some accept the full-width forms of `=`, `+`, `-` and `@`. */
-const FORMULA_START = /^[\t\r\n]|^\s*[=+\-@\uff1d\uff0b\uff0d\uff20]/
-/** Decimal measurements, such as temperatures, are text fields. A spreadsheet reads them as numbers. */
-const NEGATIVE_NUMBER = /^-\d+(\.\d+)?(e[+-]?\d+)?$/
+/**
+ * Wider than the library's default: spreadsheets skip leading blanks, and some accept the full-width forms of
+ * `=`, `+`, `-` and `@`. A negative number is exempt, because measurements such as temperatures are text.
+ */
+const FORMULA = /^(?!-\d+(\.\d+)?(e[+-]?\d+)?$)([\t\r\n]|\s*[=+\-@\uff1d\uff0b\uff0d\uff20])/
 /** Spreadsheets may also split at semicolons and tabs, which would start a cell in the middle of a text. */
-const NEEDS_QUOTES = /[",;\t\r\n]/
+const OTHER_SEPARATOR = /[;\t]/
 
 /**
  * Formats a table as RFC 4180 CSV. Text that a spreadsheet would evaluate gets a leading apostrophe, because
@@ -24,14 +27,11 @@ export function formatCsv(
   rows: readonly (readonly CsvCell[])[],
   { lineEnd, quotesEveryCell, isRaw = false }: CsvDialect,
 ): string {
-  const formatField = (cell: CsvCell): string => {
-    const text = typeof cell === 'string' && !isRaw ? escapeFormula(cell) : String(cell ?? '')
-    return quotesEveryCell || NEEDS_QUOTES.test(text) ? `"${text.replaceAll('"', '""')}"` : text
-  }
   // Readers skip a blank line, which would lose a row whose only cell is empty.
-  return [headers, ...rows].map((cells) => (cells.map(formatField).join(',') || '""') + lineEnd).join('')
-}
-
-function escapeFormula(text: string): string {
-  return FORMULA_START.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text
+  const needsQuotes = (cell: string | number) =>
+    quotesEveryCell || OTHER_SEPARATOR.test(String(cell)) || (cell === '' && headers.length === 1)
+  // The library never quotes a null.
+  const table = [headers, ...rows].map((cells) => cells.map((cell) => cell ?? ''))
+  const options = { newline: lineEnd, quotes: needsQuotes, escapeFormulae: !isRaw && FORMULA }
+  return Papa.unparse(table, options) + lineEnd
 }

@@ -185,7 +185,7 @@ describe('each REST endpoint returns the `json` output of its command', () => {
     const escaped = await get(`${path}&csv=true`)
     expect([escaped.headers['content-type'], escaped.body]).toEqual([
       'text/csv; charset=utf-8',
-      "line\n'-A INPUT\n",
+      `line\n"'-A INPUT"\n`,
     ])
     expect((await get(`${path}&csv=true&raw=true`)).body).toBe('line\n-A INPUT\n')
     for (const invalid of [`${path}&raw=true`, `${path}&csv=1`, 'bgp?csv=true'])

@@ -176,7 +176,7 @@ it('writes CSV in which text stays text and numbers stay numbers', async () => {
   const sql = `select '=== uplink, do not touch ===' as "=a", -5 as n, null as z,
     'a' || char(10) || 'b' || char(27, 13) as lines`
   expect((await runQuery(sql, { csv: true })).body).toBe(
-    `'=a,n,z,lines\n"'=== uplink, do not touch ===",-5,,"a\nb??"\n`,
+    `"'=a",n,z,lines\n"'=== uplink, do not touch ===",-5,,"a\nb??"\n`,
   )
 })
 

@@ -5,16 +5,18 @@ const DIALECT = { lineEnd: '\n', quotesEveryCell: false } as const
 
 it.each<[CsvCell, string]>([
   ['=== uplink, do not touch ===', `"'=== uplink, do not touch ==="`],
-  ['+4930123', "'+4930123"],
-  ['-2+3', "'-2+3"],
-  ['-Infinity', "'-Infinity"],
-  ['-', "'-"],
-  ['@SUM(A1)', "'@SUM(A1)"],
-  ['  =1', "'  =1"],
-  ['\u00a0=1', "'\u00a0=1"],
-  ['\uff1d1', "'\uff1d1"],
+  ['+4930123', `"'+4930123"`],
+  ['-2+3', `"'-2+3"`],
+  ['-Infinity', `"'-Infinity"`],
+  ['-', `"'-"`],
+  ['@SUM(A1)', `"'@SUM(A1)"`],
+  ['  =1', `"'  =1"`],
+  ['\u00a0=1', `"'\u00a0=1"`],
+  ['\uff1d1', `"'\uff1d1"`],
   ['\tx', `"'\tx"`],
   ['\rx', `"'\rx"`],
+  ['=1\n2', `"'=1\n2"`],
+  ['-1\n=2', `"'-1\n=2"`],
   ['a;=1', '"a;=1"'],
   ['a=b', 'a=b'],
   ['say "hi"', '"say ""hi"""'],
@@ -29,7 +31,7 @@ it.each<[CsvCell, string]>([
 })
 
 it('guards column headers, and keeps a row whose only cell is empty', () => {
-  expect(formatCsv(['=1+1'], [[null], ['']], DIALECT)).toBe(`'=1+1\n""\n""\n`)
+  expect(formatCsv(['=1+1'], [[null], ['']], DIALECT)).toBe(`"'=1+1"\n""\n""\n`)
 })
 
 it("quotes every cell in the console's dialect", () => {
