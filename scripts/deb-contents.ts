@@ -61,7 +61,7 @@ const agentPrograms = [
   'netq.cjs',
   'netq-container.js',
   'netq-mcp.js',
-  'netq-profiles.js',
+  'netq-parsers.js',
   ...listServices('netq-agent').map((name) => `${name}.js`),
 ]
 export const agentUnits = listUnits(listServices('netq-agent'))

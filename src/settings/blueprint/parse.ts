@@ -1,8 +1,9 @@
-import { normalizeLineEnds, normalizeSpaces } from '../../base/config/text-decoding.ts'
+import { normalizeLineEnds } from '../../base/config/text-decoding.ts'
 import { ConfigError, type ConfigIssue, formatIssue } from '../../base/config/yaml-validation.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
-import { parseDotLinksWithRepairs } from './formats/dot-repair.ts'
-import { normalizeJson, parseJsonLinks } from './formats/json.ts'
+import { parseDotLinks } from './formats/dot.ts'
+import { parseJsonLinks } from './formats/json.ts'
+import { requireJsonSyntax } from './formats/json-syntax.ts'
 import { EXAMPLE_EDGE, type LocatedLink, type ParsedLinks, quoteSource } from './formats/links.ts'
 import { parseCableCsv, parseCableJson } from './formats/netbox.ts'
 import type { ExpectedCable } from './schema.ts'
@@ -10,12 +11,16 @@ import type { ExpectedCable } from './schema.ts'
 const MAX_LISTED_ISSUES = 50
 /** The longest name that LLDP can carry. */
 const MAX_LLDP_NAME_CHARS = 255
+/** Text that was copied from a web page may have these. Emoji and some scripts need the two joiners. */
+const INVISIBLE_CHARACTER = /[^\S ]|(?![\u200c\u200d])\p{Cf}|(?<![^\0-\x7f])[\u200c\u200d]/u
+/** A comment does not make it DOT. */
+const JSON_START = /^(\s*(\/\/|#).*\n)*\s*[{[]/
 
 export interface CablingBlueprint {
   readonly cables: readonly ExpectedCable[]
   /** The number of ports that the file declares as unconnected, or as leaving the simulation. */
   readonly skippedPorts: number
-  /** The parts of the file that were ignored or repaired, one line each. */
+  /** The parts of the file that were ignored, one line each. */
   readonly warnings: readonly string[]
 }
 
@@ -37,12 +42,12 @@ export async function parseCablingBlueprint(path: string, text: string): Promise
 }
 
 async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
-  const text = normalizeSpaces(normalizeLineEnds(source))
+  const text = normalizeLineEnds(source)
   const netbox = parseCableJson(path, text) ?? parseCableCsv(path, text)
   if (netbox) return netbox
-  const json = normalizeJson(text)
-  if (!json.trimStart().startsWith('{')) return parseDotLinksWithRepairs(path, text)
-  const parsed = await parseJsonLinks(path, json)
+  if (!JSON_START.test(text)) return parseDotLinks(path, text)
+  requireJsonSyntax(path, text)
+  const parsed = await parseJsonLinks(path, text)
   return typeof parsed === 'string' ? parseLinks(`${path} (content)`, parsed) : parsed
 }
 
@@ -54,13 +59,19 @@ export function findCableNameProblem(names: readonly string[]): string | undefin
   return `${quoteSource(invalid)} is not a valid name; use ${rule}`
 }
 
+function findInvisibleCharacter(names: readonly string[]): string | undefined {
+  const name = names.find((one) => INVISIBLE_CHARACTER.test(one))
+  return name && `${quoteSource(name)} has a no-break space or an invisible character; type the name again`
+}
+
 /** Keeps one of each cable that is listed twice, from either end. A port may have only one cable. */
 function mergeLinks(links: readonly LocatedLink[], issues: ConfigIssue[]): ExpectedCable[] {
   const merged: LocatedLink[] = []
   const byEnd = new Map<string, { readonly index: number; readonly farEnd: string }>()
   for (const link of links) {
     const [node, port, peer, peerPort, options] = link.cable
-    const problem = findCableNameProblem([node, port, peer, peerPort])
+    const names = [node, port, peer, peerPort]
+    const problem = findCableNameProblem(names) ?? findInvisibleCharacter(names)
     if (problem) {
       issues.push(link.toIssue(problem))
       continue

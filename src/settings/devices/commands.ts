@@ -7,6 +7,7 @@ import { readUserFile } from '../../cli/core/user-files.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { applyConfigurationRoute } from '../framework/routes.ts'
 import type { DeviceList } from './cli/device-list.ts'
+import { loadParsers } from './cli/parser-bundle.ts'
 import { DRIVER_NAMES, DRIVERS, TRANSPORTS } from './drivers.ts'
 import { LOGIN_TYPES, type LoginType, type LoginValues } from './login-types.ts'
 import {
@@ -183,7 +184,7 @@ export const deviceCommands: AdminCommandSpecs = {
       'jump-credential-name': JUMP_CREDENTIAL_HELP,
     },
     examples: ['netq add devices file switches.csv credential campus dry-run'],
-    ...importDevices(async (text) => (await import('./cli/device-file.ts')).parseDeviceFile(text)),
+    ...importDevices((text) => loadParsers().parseDeviceFile(text)),
   },
   [`add devices inventory <file> [group <pattern>] ${IMPORT_OPTIONS}`]: {
     summary: 'Test and add the network devices of an Ansible inventory',

@@ -2,7 +2,7 @@ import { UserError } from '../../base/messages/exit-status.ts'
 import { parseLabel } from '../../base/text/net/labels.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { readUserFile } from '../../cli/core/user-files.ts'
-import { parseInventoryLabels } from './ansible-inventory.ts'
+import { parseInventoryLabels } from './cli/inventory-labels.ts'
 import { addLabelsRoute, deleteImportedLabelsRoute, deleteLabelsRoute, importLabelsRoute } from './routes.ts'
 
 const splitList = (words: unknown) => String(words).split(/[ ,]/)

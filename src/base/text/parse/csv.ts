@@ -1,27 +1,66 @@
+import Papa from 'papaparse'
+
 export interface CsvRow {
   readonly line: number
+  /** Trimmed. */
   readonly cells: readonly string[]
 }
 
-export const CSV_DELIMITERS = [',', ';', '\t', '|']
+export interface CsvRows {
+  /** Without comments and empty rows. */
+  readonly rows: readonly CsvRow[]
+  /** The first mistake. It quotes nothing, because a cell may be a secret. */
+  readonly mistake?: { readonly line: number; readonly problem: string }
+}
 
-/** Splits RFC 4180 text into trimmed cells, without comments, empty rows and empty cells at the end. */
-export function splitCsvRows(text: string, delimiter: string): CsvRow[] {
-  const cellPattern = new RegExp(` *(?:"((?:[^"]|"")*)" *|([^${delimiter}\\n]*))([${delimiter}]|\\n|$)`, 'y')
-  const rows: CsvRow[] = []
-  let line = 1
-  let start = 1
-  let cells: string[] = []
-  const source = `${text.replace(/^ *#.*/gm, '')}\n`
-  while (cellPattern.lastIndex < source.length) {
-    const [whole, quoted, plain = '', end] = cellPattern.exec(source)!
-    cells.push((quoted?.replaceAll('""', '"') ?? plain).trim())
-    line += whole.split('\n').length - 1
-    if (end === delimiter) continue
-    while (cells.at(-1) === '') cells.pop()
-    if (cells.length > 0) rows.push({ line: start, cells })
-    cells = []
-    start = line
+const COMMENT_LINE = /^\s*#/
+/** A header further down is not found, which bounds the time for a large file without one. */
+const MAX_TITLE_LINES = 1000
+
+const splitLines = (text: string) => text.split(/\r\n?|\n/)
+
+/**
+ * Parses a table from its header on, which is the first of the rows. Returns undefined if there is none.
+ * @param comment matches the first line of a row that is skipped
+ */
+export function parseCsvTable(
+  text: string,
+  isHeader: (cells: readonly string[]) => boolean,
+  comment = COMMENT_LINE,
+): CsvRows | undefined {
+  const lines = splitLines(text)
+  let start = 0
+  for (let end = 0; end < Math.min(lines.length, MAX_TITLE_LINES); end++) {
+    // The library finds the separator in this row alone, since a title or a short row would mislead it.
+    const { data, errors, meta } = Papa.parse<string[]>(lines.slice(start, end + 1).join('\n'))
+    const isComment = comment.test(lines[start]!)
+    if (!isComment && isHeader((data[0] ?? []).map((cell) => cell.trim())))
+      return readRows(lines, start, meta.delimiter, comment)
+    const continuesOnNextLine = errors.find(({ type }) => type === 'Quotes')?.code === 'MissingQuotes'
+    if (isComment || !continuesOnNextLine) start = end + 1
   }
-  return rows
+  return undefined
+}
+
+/** Parses rows that have no header, and are separated by commas. */
+export const parseCsvRows = (text: string): CsvRows => readRows(splitLines(text), 0, ',', COMMENT_LINE)
+
+function readRows(lines: readonly string[], start: number, delimiter: string, comment: RegExp): CsvRows {
+  const source = `${lines.slice(start).join('\n')}\n`
+  const { data, errors } = Papa.parse<string[]>(source, { delimiter, newline: '\n' })
+  const rows: CsvRow[] = []
+  let line = start + 1
+  for (const [index, written] of data.entries()) {
+    const isSkipped = comment.test(lines[line - 1] ?? '')
+    // The library would keep quotes that follow a space as a part of the value.
+    if (index === errors[0]?.row || (!isSkipped && written.some((cell) => /^\s+"/.test(cell)))) {
+      const problem =
+        'a quote is not closed, or is misplaced. Put quotes around the whole cell, directly next to the separators, and double each quote inside it'
+      return { rows, mistake: { line, problem } }
+    }
+    const cells = written.map((cell) => cell.trim())
+    if (!isSkipped && cells.some(Boolean)) rows.push({ line, cells })
+    line += written.join('').split('\n').length
+  }
+  return { rows }
 }

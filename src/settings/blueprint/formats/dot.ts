@@ -6,12 +6,11 @@ import type {
   NodeASTNode,
   NodeRefASTNode,
 } from '@ts-graphviz/ast'
-import type { ConfigIssue } from '../../../base/config/yaml-validation.ts'
+import type { ConfigIssue } from '../../../base/config/config-error.ts'
 import { parseMacAddress } from '../../../base/text/net/neighbor-identity.ts'
 import { type CableOptions, createExpectedCable } from '../schema.ts'
-import { parseDotStatements } from './dot-syntax.ts'
-import { type DotToken, isSymbol, quoteLineAt, tokenizeDot } from './dot-tokens.ts'
-import { EXAMPLE_EDGE, type ParsedLinks, quoteSource } from './links.ts'
+import { parseDotGraph } from './dot-graph.ts'
+import { EXAMPLE_EDGE, type ParsedLinks, quoteLineAt, quoteSource } from './links.ts'
 import { parsePtmOptions } from './ptm-options.ts'
 
 /** Where a drawn edge touches its node. */
@@ -19,25 +18,30 @@ const COMPASS_SUFFIX = /:(?:[ns][ew]?|[ewc_])$/
 /** Air's names for the far end of a port that has no cable. */
 const NO_CABLE = ['unconnected', 'outbound']
 
+/** What may follow the name without quotes that ends an edge. Anything else was meant as a part of it. */
+const END_OF_NAME = /[\s;[}]|\/\*|(#|\/\/)\s/y
+
+type Literal = LiteralASTNode<string>
+
 /** Attribute values by lowercase name. */
-type Attributes = ReadonlyMap<string, DotToken>
+type Attributes = ReadonlyMap<string, Literal>
 
 /** What a graph passes on to its edges and subgraphs. */
 interface Scope {
-  readonly keyword: string
-  readonly isDirected: boolean
-  readonly findAttribute: (name: string) => DotToken | undefined
+  readonly isSubgraph: boolean
+  readonly findAttribute: (name: string) => Literal | undefined
   readonly options: CableOptions
   readonly edgeDefaults: Attributes
 }
 
-/** Reads the edges of all graphs in a DOT file. */
+/**
+ * Reads the edges of a DOT file.
+ * @throws ConfigError at the first syntax error
+ */
 export function parseDotLinks(path: string, text: string): ParsedLinks {
-  const tokens = tokenizeDot(path, text)
-  const reader = new DotReader(path, text, tokens)
-  reader.readGraph(parseDotStatements(path, text, tokens), {
-    keyword: 'graph',
-    isDirected: true,
+  const reader = new DotReader(path, text)
+  reader.readGraph(parseDotGraph(path, text).children, {
+    isSubgraph: false,
     findAttribute: () => undefined,
     options: {},
     edgeDefaults: new Map(),
@@ -45,25 +49,36 @@ export function parseDotLinks(path: string, text: string): ParsedLinks {
   return reader.result
 }
 
-const toIndex = (literal: LiteralASTNode<string>) => Number(literal.value)
+const startOf = ({ location }: Literal | NodeRefASTNode) => location!.start.offset
+const endOf = ({ location }: Literal | NodeRefASTNode) => location!.end.offset
 const listNodes = (target: EdgeTargetASTNode): readonly NodeRefASTNode[] =>
   target.type === 'NodeRef' ? [target] : target.children
+
+function readAttributes(items: readonly ClusterStatementASTNode[]): Attributes {
+  const attributes = items.filter((item) => item.type === 'Attribute')
+  return new Map(attributes.map(({ key, value }) => [key.value.toLowerCase(), value]))
+}
+
+function readEndpoint({ id, port }: NodeRefASTNode): { node: string; port: string } {
+  const name = id.value.trim()
+  // Both names may be in one string: "leaf01:swp1".
+  const [node = '', ...parts] = port || parseMacAddress(name) ? [name, port?.value ?? ''] : name.split(':')
+  return { node: node.trim(), port: parts.join(':').replace(COMPASS_SUFFIX, '').trim() }
+}
 
 class DotReader {
   readonly result: ParsedLinks = { links: [], issues: [], warnings: [], skippedPorts: 0 }
   private readonly path: string
   private readonly text: string
-  private readonly tokens: readonly DotToken[]
 
-  constructor(path: string, text: string, tokens: readonly DotToken[]) {
+  constructor(path: string, text: string) {
     this.path = path
     this.text = text
-    this.tokens = tokens
   }
 
   readGraph(statements: readonly ClusterStatementASTNode[], outer: Scope): void {
     // Graph attributes apply to the whole graph, but edge defaults only to the edges after them.
-    const attributes = this.readAttributes(
+    const attributes = readAttributes(
       statements.flatMap((item) =>
         item.type === 'AttributeList' && item.kind === 'Graph' ? item.children : [item],
       ),
@@ -79,41 +94,22 @@ class DotReader {
       else if (item.type === 'AttributeList' && item.kind === 'Edge')
         scope = {
           ...scope,
-          edgeDefaults: new Map([...scope.edgeDefaults, ...this.readAttributes(item.children)]),
+          edgeDefaults: new Map([...scope.edgeDefaults, ...readAttributes(item.children)]),
         }
-      else if (item.type === 'Subgraph') {
-        const keyword = item.id ? this.tokens[toIndex(item.id)]!.value.toLowerCase() : 'subgraph'
-        const isDirected = keyword === 'subgraph' ? scope.isDirected : keyword === 'digraph'
-        this.readGraph(item.children, { ...scope, keyword, isDirected })
-      }
+      else if (item.type === 'Subgraph') this.readGraph(item.children, { ...scope, isSubgraph: true })
     }
-  }
-
-  private readAttributes(items: readonly ClusterStatementASTNode[]): Attributes {
-    return new Map(
-      items.flatMap((item) =>
-        item.type === 'Attribute'
-          ? [
-              [
-                this.tokens[toIndex(item.key)]!.value.toLowerCase(),
-                this.tokens[toIndex(item.value)]!,
-              ] as const,
-            ]
-          : [],
-      ),
-    )
   }
 
   /** An option outside `LLDP="..."` counts too, because that is what a list without its quotes becomes. */
   private readOptions(attributes: Attributes, findAttribute: Scope['findAttribute']): CableOptions {
     const options: CableOptions = {}
     for (const name of ['lldp', 'lldptmpl', 'match_type', 'match_hostname', 'hostnametype']) {
-      const token = attributes.get(name)
-      if (!token?.value) continue
-      const list = name === 'lldp' ? token.value : `${name}=${token.value}`
+      const literal = attributes.get(name)
+      if (!literal?.value) continue
+      const list = name === 'lldp' ? literal.value : `${name}=${literal.value}`
       const parsed = parsePtmOptions(list, (template) => findAttribute(template)?.value)
       for (const problem of parsed.problems)
-        this.result.warnings.push(this.toIssue(token, `${problem}. The option is ignored`))
+        this.result.warnings.push(this.toIssue(literal, `${problem}. The option is ignored`))
       Object.assign(options, parsed.options)
     }
     return options
@@ -123,18 +119,19 @@ class DotReader {
   private readEdge({ targets, children }: EdgeASTNode, scope: Scope): ConfigIssue | undefined {
     const nodes = targets.flatMap(listNodes)
     const last = nodes.at(-1)!
-    const span = this.tokens.slice(toIndex(nodes[0]!.id), this.findEnd(last) + 1)
-    const first = span[0]!
-    const own = this.readAttributes(children)
+    const first = nodes[0]!
+    const own = readAttributes(children)
     const attributes = own.size === 0 ? scope.edgeDefaults : new Map([...scope.edgeDefaults, ...own])
     const options = this.readOptions(attributes, scope.findAttribute)
     const refuse = (cause = `is not a valid link; expected an edge such as ${EXAMPLE_EDGE}`) =>
-      this.toIssue(first, `${quoteSource(this.text.slice(first.start, span.at(-1)!.end))} ${cause}`)
-    if (!scope.isDirected && span.some((token) => isSymbol(token, '->'))) return refuse()
+      this.toIssue(first.id, `${quoteSource(this.text.slice(startOf(first), endOf(last)))} ${cause}`)
+    END_OF_NAME.lastIndex = endOf(last)
+    if (this.text[endOf(last) - 1] !== '"' && !END_OF_NAME.test(this.text))
+      return this.toSplitNameIssue(last.id)
     if (nodes.length > 2)
       return refuse(`joins more than two ports; write one edge for each cable, such as ${EXAMPLE_EDGE}`)
 
-    const ends = nodes.map((node) => this.readEndpoint(node))
+    const ends = nodes.map(readEndpoint)
     for (const [i, name] of ['tailport', 'headport'].entries()) {
       const end = ends[i]!
       const port = `:${attributes.get(name)?.value ?? ''}`.replace(COMPASS_SUFFIX, '').slice(1)
@@ -155,57 +152,42 @@ class DotReader {
         ...options,
       }),
       hasOwnOptions: Object.keys(options).length > 0,
-      toIssue: (message) => this.toIssue(first, message),
+      toIssue: (message) => this.toIssue(first.id, message),
     })
     return undefined
   }
 
-  private readEndpoint(reference: NodeRefASTNode): { node: string; port: string } {
-    const index = toIndex(reference.id)
-    const [name = '', ...parts] = this.tokens
-      .slice(index, this.findEnd(reference) + 1)
-      .flatMap(({ kind, value }) => (kind === 'symbol' ? [] : [value.trim()]))
-    // People also write both names in one string: "leaf01:swp1".
-    const [node = '', ...port] =
-      parts.length > 0 || parseMacAddress(name) ? [name, ...parts] : name.split(':')
-    return { node: node.trim(), port: port.join(':').replace(COMPASS_SUFFIX, '').trim() }
-  }
-
-  /** Returns the index of the last token of `node:port:compass`. */
-  private findEnd({ id }: NodeRefASTNode): number {
-    let index = toIndex(id)
-    while (isSymbol(this.tokens[index + 1], ':')) index += 2
-    return index
-  }
-
-  /** To DOT, the remains of a mistyped link are nodes: `a:1 -- b:Ethernet 1/1`, or `"a:1" "b:1"`. */
+  /**
+   * To DOT, the remains of a mistyped link are nodes. It reads `leaf-01:swp1 -- b:swp1.10` as the node `leaf`,
+   * a cable from `-01` to `swp1`, and the node `.10`.
+   */
   private checkNode(
-    node: NodeASTNode,
+    { id, children }: NodeASTNode,
     previous: ClusterStatementASTNode | undefined,
     next: ClusterStatementASTNode | undefined,
     scope: Scope,
   ): void {
-    const index = toIndex(node.id)
-    const token = this.tokens[index]!
-    const touches = (other: DotToken | undefined) => other?.kind !== 'symbol' && other?.line === token.line
-    const before = touches(this.tokens[index - 1])
-    const after = touches(this.tokens[index + 1])
-    const isBare = node.children.length === 0
-    const isStray =
-      (before && previous?.type === 'Edge') ||
-      (after && next?.type === 'Edge') ||
-      (isBare && /^[^:]+:[^:]+$/.test(token.value)) ||
-      // A subgraph often lists its nodes on one line.
-      (!before && after && next?.type === 'Node' && scope.keyword !== 'subgraph')
-    if (!isStray) return
-    const fix = `quote names that contain spaces, and write edges such as ${EXAMPLE_EDGE}`
-    const line = quoteLineAt(this.text, token.start)
-    this.result.issues.push(
-      this.toIssue(token, `${line} has ${quoteSource(token.value)} outside any link; ${fix}`),
-    )
+    // The library takes this keyword for a node if the `{` is on the next line.
+    if (!id.quoted && id.value.toLowerCase() === 'subgraph') return
+    const isBlank = (start: number, end: number) => /^[ \t]*$/.test(this.text.slice(start, end))
+    const followsEdge =
+      previous?.type === 'Edge' && isBlank(endOf(previous.targets.flatMap(listNodes).at(-1)!), startOf(id))
+    const precedesEdge = next?.type === 'Edge' && isBlank(endOf(id), startOf(listNodes(next.targets[0])[0]!))
+    // A subgraph often lists its nodes on one line.
+    const precedesNode = next?.type === 'Node' && !scope.isSubgraph && isBlank(endOf(id), startOf(next.id))
+    const isQuotedLink =
+      /\n|\s-[->]\s/.test(id.value) || (children.length === 0 && /^[^:]+:[^:]+$/.test(id.value))
+    if (followsEdge || precedesEdge || precedesNode || isQuotedLink)
+      this.result.issues.push(this.toSplitNameIssue(id))
   }
 
-  private toIssue({ line }: DotToken, message: string): ConfigIssue {
-    return { path: this.path, line, message }
+  private toSplitNameIssue(name: Literal): ConfigIssue {
+    const line = quoteLineAt(this.text, startOf(name))
+    const fix = `put each name in its own quotes, as in ${EXAMPLE_EDGE}`
+    return this.toIssue(name, `DOT reads a part of ${line} as not belonging to any link; ${fix}`)
+  }
+
+  private toIssue({ location }: Literal, message: string): ConfigIssue {
+    return { path: this.path, line: location!.start.line, message }
   }
 }

@@ -28,3 +28,8 @@ export function quoteSource(text: string): string {
   const line = text.trim().replace(/[\s\p{Cc}]+/gu, ' ')
   return `\`${line.length > MAX_QUOTED_CHARS ? `${line.slice(0, MAX_QUOTED_CHARS)}...` : line}\``
 }
+
+export function quoteLineAt(text: string, offset: number): string {
+  const end = text.indexOf('\n', offset)
+  return quoteSource(text.slice(text.lastIndexOf('\n', offset - 1) + 1, end === -1 ? undefined : end))
+}

@@ -3,7 +3,7 @@
 import * as z from 'zod'
 import { ConfigError } from '../../../base/config/yaml-validation.ts'
 import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
-import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../base/text/parse/csv.ts'
+import { parseCsvTable } from '../../../base/text/parse/csv.ts'
 import { parseJsonObject } from '../../../base/text/parse/json.ts'
 import { createExpectedCable } from '../schema.ts'
 import { type ParsedLinks, quoteSource } from './links.ts'
@@ -70,51 +70,50 @@ function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
   return result
 }
 
+/** A cable without a label is called `#12`, which is not a comment. */
+const COMMENT_LINE = /^\s*#(?!\d)/
+
+const isHeader = (cells: readonly string[]) =>
+  cells.map(toEnglishTerm).some((head) => head === 'terminationa' || head === 'sideaname')
+
 /** Returns undefined unless the text has the columns of NetBox's cables. */
 export function parseCableCsv(path: string, text: string): ParsedLinks | undefined {
-  if (!mayHaveCableHeads(text)) return undefined
-  for (const delimiter of CSV_DELIMITERS) {
-    // A cable without a label is called `#12`, which is no comment.
-    const rows = splitCsvRows(text.replace(/^#(?=\d)/gm, ''), delimiter)
-    const toHeads = ({ cells }: CsvRow) => cells.map(toEnglishTerm)
-    const isHeader = (row: CsvRow) =>
-      toHeads(row).some((head) => head === 'terminationa' || head === 'sideaname')
-    const start = rows.findIndex(isHeader)
-    if (start < 0) continue
-    const heads = toHeads(rows[start]!)
-    const find = (...names: string[]) => heads.findIndex((head) => names.includes(head))
-    const sides = ['a', 'b'].map((side) => ({
-      device: find(`device${side}`, `side${side}`, `side${side}device`),
-      port: find(`termination${side}`, `side${side}name`),
-      type: find(`side${side}type`),
-    }))
-    if (sides.some(({ device, port }) => device < 0 || port < 0))
-      throw new ConfigError([
-        {
-          path,
-          line: rows[start]!.line,
-          message:
-            'expected the columns Device A, Termination A, Device B and Termination B; in NetBox, export All Data',
-        },
-      ])
-    return toLinks(
-      path,
-      rows
-        .slice(start)
-        .filter((row) => !isHeader(row))
-        .map(({ line, cells }) => ({
-          line,
-          status: cells[find('status')],
-          type: cells[find('type')],
-          ends: sides.map(({ device, port, type }) => ({
-            device: stripLabel(cells[device]),
-            port: stripLabel(cells[port]),
-            type: cells[type],
-          })),
-        })),
-    )
+  const table = mayHaveCableHeads(text) ? parseCsvTable(text, isHeader, COMMENT_LINE) : undefined
+  if (!table) return undefined
+  const refuse = (line: number, message: string): never => {
+    throw new ConfigError([{ path, line, message }])
   }
-  return undefined
+  if (table.mistake) refuse(table.mistake.line, table.mistake.problem)
+  const header = table.rows[0]!
+  const heads = header.cells.map(toEnglishTerm)
+  const find = (...names: string[]) => heads.findIndex((head) => names.includes(head))
+  const sides = ['a', 'b'].map((side) => ({
+    device: find(`device${side}`, `side${side}`, `side${side}device`),
+    port: find(`termination${side}`, `side${side}name`),
+    type: find(`side${side}type`),
+  }))
+  if (sides.some(({ device, port }) => device < 0 || port < 0))
+    refuse(
+      header.line,
+      'expected the columns Device A, Termination A, Device B and Termination B; in NetBox, export All Data',
+    )
+  const last = table.rows.at(-1)!
+  if (!text.endsWith('\n') && last.cells.length <= heads.findLastIndex(Boolean))
+    refuse(last.line, 'the file ends in the middle of this row; export it again')
+  const rows = table.rows.filter(({ cells }) => !isHeader(cells))
+  return toLinks(
+    path,
+    rows.map(({ line, cells }) => ({
+      line,
+      status: cells[find('status')],
+      type: cells[find('type')],
+      ends: sides.map(({ device, port, type }) => ({
+        device: stripLabel(cells[device]),
+        port: stripLabel(cells[port]),
+        type: cells[type],
+      })),
+    })),
+  )
 }
 
 /** NetBox appends a port's label, and a device's asset tag, in parentheses. */

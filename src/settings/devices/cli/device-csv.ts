@@ -1,5 +1,4 @@
-import { normalizeSpaces } from '../../../base/config/text-decoding.ts'
-import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../../base/text/parse/csv.ts'
+import { type CsvRow, parseCsvRows, parseCsvTable } from '../../../base/text/parse/csv.ts'
 import { editDistance } from '../../../base/text/parse/edit-distance.ts'
 import {
   type DeviceField,
@@ -16,24 +15,25 @@ const NO_HEADER =
   'expected a CSV header such as `address,name,credential`, one address per line, or YAML with `devices:`. For an Ansible inventory, use `netq add devices inventory`'
 
 /** Parses a table with a header, whose other columns are ignored, or a plain list of addresses. */
-export function parseDeviceCsv(written: string): DeviceList {
-  const text = normalizeSpaces(written)
-  for (const isWanted of [isHeader, hasHostColumn])
-    for (const delimiter of CSV_DELIMITERS) {
-      const rows = splitCsvRows(text, delimiter)
-      const start = rows.findIndex(({ cells }) => isWanted(cells))
-      if (start >= 0) return readTable(rows[start]!, rows.slice(start + 1))
-    }
-  const rows = splitCsvRows(text.replace(/[ \t]+#.*/g, ''), ',')
+export function parseDeviceCsv(text: string): DeviceList {
+  const table = parseCsvTable(text, isHeader) ?? parseCsvTable(text, hasHostColumn)
+  const { rows, mistake } = table ?? parseCsvRows(text.replace(/[ \t]+#.*/g, ''))
+  if (mistake) return refuseFile(mistake.problem, mistake.line)
+  const filled = rows.map(({ line, cells }) => ({
+    line,
+    cells: cells.slice(0, cells.findLastIndex(Boolean) + 1),
+  }))
+  return table ? readTable(filled[0]!, filled.slice(1)) : readAddresses(filled)
+}
+
+function readAddresses(rows: readonly CsvRow[]): DeviceList {
   // Another kind of file may hold secrets, which must not be quoted or looked up as names.
   const other = rows.find(({ cells }) => cells.length > 1 || !/^[\w[\]-]*[.:][\w.:/[\]-]+$/.test(cells[0]!))
   if (other) return refuseFile(NO_HEADER, other.line)
   return { entries: rows.map(({ line, cells }) => ({ line, address: cells[0]! })), mistakes: [] }
 }
 
-/** Split at the wrong delimiter, `ip;address` would be one cell that reads as `ip address`. */
-const isHeader = (cells: readonly string[]) =>
-  cells.some((cell) => findDeviceField(cell) === 'address' && !/[,;\t|]./.test(cell))
+const isHeader = (cells: readonly string[]) => cells.some((cell) => findDeviceField(cell) === 'address')
 
 const hasHostColumn = (cells: readonly string[]) => cells.some((cell) => /^host$/i.test(cell))
 
@@ -55,7 +55,7 @@ function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
   // Files that were joined repeat the header.
   const isRepeat = ({ cells }: CsvRow) => isHeader(cells) || String(cells) === String(header.cells)
   for (const { line, cells } of rows.filter((row) => !isRepeat(row))) {
-    if (cells.length > fields.length || cells.some((cell) => cell.startsWith('"'))) {
+    if (cells.length > fields.length) {
       list.mistakes.push({
         line,
         problem: 'the row does not fit the header. Check its delimiters and quotes',

@@ -9,7 +9,6 @@ import {
   findDeviceFields,
   type ListedEntry,
   refuseFile,
-  stripCodeFences,
 } from './device-list.ts'
 import { parseAnsibleYaml } from './inventory-yaml.ts'
 import { parseExportedDocument, parseRouterDb } from './tool-exports.ts'
@@ -17,8 +16,7 @@ import { parseExportedDocument, parseRouterDb } from './tool-exports.ts'
 const EXPECTED = 'expected `devices:` and a list of entries with address, name, port, credential and driver'
 
 /** Parses a list of devices in YAML, JSON or CSV. The content decides which. */
-export async function parseDeviceFile(written: string): Promise<DeviceList> {
-  const text = stripCodeFences(written)
+export async function parseDeviceFile(text: string): Promise<DeviceList> {
   const isYaml = /^\s*(["']?(devices|address)["']?\s*:|-\s|\{|\[\s*["{])/im.test(text)
   const list = (await parseToolExport(text)) ?? (isYaml ? await parseDeviceYaml(text) : parseDeviceCsv(text))
   return list.entries.length + list.mistakes.length > 0 ? list : refuseFile('the file lists no devices')

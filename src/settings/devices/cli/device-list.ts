@@ -61,6 +61,3 @@ export const refuseFile = (problem: string, line?: number): DeviceList => ({
   entries: [],
   mistakes: [{ ...(line !== undefined && { line }), problem }],
 })
-
-/** Blanks the Markdown fences of text that was copied from a page. Line numbers do not change. */
-export const stripCodeFences = (text: string): string => text.replace(/^```\w*$/gm, '')

@@ -1,20 +1,19 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
+import { ConfigError } from '../../../base/config/config-error.ts'
 import { readUserTextIfExists } from '../../../base/config/text-decoding.ts'
 import { loadYaml } from '../../../base/config/yaml/library.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { compileGlob } from '../../../base/text/parse/glob.ts'
-import { isJsonObject } from '../../../base/text/parse/json.ts'
 import {
   type DeviceField,
   type DeviceList,
   type FileMistake,
   type ListedEntry,
   refuseFile,
-  stripCodeFences,
 } from './device-list.ts'
-import type { Inventory, Variables } from './inventory.ts'
+import { type Inventory, unwrapUnsafe, type Variables } from './inventory.ts'
 import { listConnectionSettings } from './inventory-connection.ts'
 import { parseIniInventory } from './inventory-ini.ts'
 import { parseAnsibleYaml, parseYamlInventory } from './inventory-yaml.ts'
@@ -46,11 +45,10 @@ interface ResolvedHost {
  */
 export async function parseInventoryDevices(
   path: string,
-  written: string,
+  text: string,
   pattern?: string,
 ): Promise<DeviceList> {
   await loadYaml()
-  const text = stripCodeFences(written)
   const isYaml = /^(---|\{|%YAML|["']?[\w.-]+["']?\s*:(\s|$))/.test(text.replace(/^\s*[#;].*/gm, '').trim())
   const inventory = isYaml ? parseYamlInventory(text) : parseIniInventory(text)
   // The output of `ansible-inventory --list` already has the values of the directories.
@@ -124,14 +122,22 @@ function readVariableFiles(base: string): VariableFiles {
   const variables: Variables = {}
   const mistakes: FileMistake[] = []
   for (const path of listFiles(found)) {
-    const text = readUserTextIfExists(path) ?? ''
-    if (text.startsWith('$ANSIBLE_VAULT')) continue
-    const parsed = parseAnsibleYaml(text)
+    const parsed = readVariableFile(path)
     for (const { line = 1, problem } of parsed.mistakes)
       mistakes.push({ problem: `${path}, line ${line}: ${problem}` })
     Object.assign(variables, parsed.value)
   }
   return { variables, mistakes }
+}
+
+function readVariableFile(path: string): { value?: Variables; mistakes: readonly FileMistake[] } {
+  try {
+    const text = readUserTextIfExists(path) ?? ''
+    return text.startsWith('$ANSIBLE_VAULT') ? { mistakes: [] } : parseAnsibleYaml(text)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    return { mistakes: error.issues.map(({ line = 1, message }) => ({ line, problem: message })) }
+  }
 }
 
 /** Returns the selected hosts, or the term of the pattern that matches nothing. */
@@ -167,9 +173,7 @@ function toEntry(
   }
   const isSet = (variable: string) => !/^(|~|null)$/.test(String(variables[variable] ?? ''))
   const readText = (variable: string) => {
-    const written = variables[variable]
-    // Ansible wraps the strings of inventory plugins, to keep them from being templated.
-    const value = isJsonObject(written) ? written.__ansible_unsafe : written
+    const value = unwrapUnsafe(variables[variable])
     const text = String(value).replace(/\{\{\s*inventory_hostname\s*\}\}/g, name)
     return value === undefined || typeof value === 'object' || /\{[{%]|^\$ANSIBLE_VAULT/.test(text)
       ? undefined

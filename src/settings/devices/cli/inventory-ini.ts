@@ -1,9 +1,10 @@
-import { straightenCode } from '../../../base/config/text-decoding.ts'
-import { guessVariables, Inventory } from './inventory.ts'
+import { guessVariables, Inventory, PASTED_TEXT_PROBLEM } from './inventory.ts'
 
 const SECTION_PATTERN = /^\[\s*([^:\]\s]+)\s*(?::\s*(\w+)\s*)?\]\s*(?:[#;].*)?$/
 /** A word as in a shell: quoted and plain parts without a space between them. */
 const WORD_PATTERN = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\#])+|#.*|\S/g
+/** An invisible character in a name, or a curly quote that opens the value of a variable that netq reads. */
+const PASTED_TEXT = /(^|\s)[^\s=]*\p{Cf}|\b(ansible|netq)_\w+\s*=\s*[“”„‘’]/u
 
 const unquote = (word: string) => word.replace(/"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/g, '$1$2$3')
 
@@ -18,10 +19,11 @@ export function parseIniInventory(text: string): Inventory {
   let group = 'ungrouped'
   let kind = 'hosts'
   for (const [index, written] of text.split('\n').entries()) {
-    const content = straightenCode(written).trim()
+    const content = written.trim()
     if (content === '' || /^[#;]/.test(content)) continue
     const line = index + 1
     const report = (problem: string) => inventory.mistakes.push({ line, problem })
+    if (PASTED_TEXT.test(content.replace(/\s#.*/, ''))) report(PASTED_TEXT_PROBLEM)
     const section = SECTION_PATTERN.exec(content)
     if (section) {
       group = section[1]!

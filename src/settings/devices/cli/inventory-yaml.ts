@@ -1,8 +1,12 @@
-import { normalizeSpaces } from '../../../base/config/text-decoding.ts'
 import { yaml } from '../../../base/config/yaml/library.ts'
 import { isJsonObject, parsePythonJson } from '../../../base/text/parse/json.ts'
 import type { FileMistake } from './device-list.ts'
-import { guessVariables, Inventory, type Variables } from './inventory.ts'
+import { guessVariables, Inventory, PASTED_TEXT_PROBLEM, unwrapUnsafe, type Variables } from './inventory.ts'
+
+/** With curly quotes, or with no-break spaces for indentation, a key silently lands in another place. */
+const PASTED_KEY = /^[“”„‘’]|^[^\S ]|\p{Cf}/u
+/** With a no-break space after its colon, a key and its value are one scalar. */
+const PASTED_PAIR = /^[\w.-]+:(?! )\p{Zs}/u
 
 const toMapping = (value: unknown): Variables => (isJsonObject(value) ? value : {})
 
@@ -11,7 +15,7 @@ function listMembers(value: unknown): [string, unknown][] {
   if (isJsonObject(value)) return Object.entries(value)
   const names = [value]
     .flat()
-    .map((name) => toMapping(name).__ansible_unsafe ?? name)
+    .map(unwrapUnsafe)
     .filter((name) => typeof name === 'string' && !/^(|~|null)$/i.test(name))
   return names.map((name) => [String(name), undefined])
 }
@@ -26,7 +30,7 @@ interface AnsibleYaml {
 }
 
 /**
- * Parses YAML as Ansible does, with every scalar as text. netq's own loader would repair tags such as
+ * Parses YAML as Ansible does, with every scalar as text. netq's own loader refuses tags such as
  * `!vault`, and the library's messages may quote a secret.
  */
 export function parseAnsibleYaml(text: string): AnsibleYaml {
@@ -41,18 +45,22 @@ export function parseAnsibleYaml(text: string): AnsibleYaml {
     uniqueKeys: false,
     logLevel: 'error',
   } as const
-  const document = yaml.parseDocument(normalizeSpaces(text).replace(/\n---\s*$/, '\n'), options)
+  const document = yaml.parseDocument(text, options)
   const toLine = (offset = 0) => Math.max(1, lineCounter.linePos(offset).line)
   const firstLines = new Map<string, number>()
   const fail = (mistakes: FileMistake[]) => ({ value: {}, firstLines, mistakes })
   const problem = 'not valid YAML: check the indentation (spaces, not tabs), brackets and quotes'
   const errorLines = new Set(document.errors.map(({ pos }) => toLine(pos[0])))
   if (errorLines.size > 0) return fail([...errorLines].map((line) => ({ line, problem })))
+  const pasted: FileMistake[] = []
   yaml.visit(document, {
     Scalar(key, { value, range }) {
+      if (PASTED_PAIR.test(String(value)) || (key === 'key' && PASTED_KEY.test(String(value))))
+        pasted.push({ line: toLine(range?.[0]), problem: PASTED_TEXT_PROBLEM })
       if (key !== 'value' && !firstLines.has(String(value))) firstLines.set(String(value), toLine(range?.[0]))
     },
   })
+  if (pasted.length > 0) return fail(pasted)
   try {
     const parsed: unknown = document.toJS({ maxAliasCount: 100_000 })
     return { value: toMapping(parsed), document: parsed, firstLines, mistakes: [] }
@@ -76,11 +84,19 @@ function findJsonLines(text: string): Map<string, number> {
 
 /** Parses an inventory in Ansible's YAML format, or the output of `ansible-inventory --list`. */
 export function parseYamlInventory(text: string): Inventory {
-  const inventory = new Inventory()
   const { value, firstLines, mistakes } = parseAnsibleYaml(text)
-  const { _meta: meta, ...groups } = value
-  const findLine = (name: string) => firstLines.get(name) ?? 1
+  const inventory = readInventoryDocument(value, firstLines)
   inventory.mistakes.push(...mistakes)
+  return inventory
+}
+
+/** Reads the groups and hosts of a parsed YAML or JSON inventory. */
+export function readInventoryDocument(
+  { _meta: meta, ...groups }: Variables,
+  firstLines: ReadonlyMap<string, number> = new Map(),
+): Inventory {
+  const inventory = new Inventory()
+  const findLine = (name: string) => firstLines.get(name) ?? 1
   if (typeof groups.plugin === 'string') {
     const problem =
       'this file configures an inventory plugin. Import the output of `ansible-inventory --list`'
@@ -116,5 +132,7 @@ export function parseYamlInventory(text: string): Inventory {
     }
   }
   for (const [name, definition] of Object.entries(groups)) readGroup(name, definition, [])
+  for (const [host, variables] of Object.entries(hostvars))
+    if (!inventory.hosts.has(host)) inventory.addHost(host, 'ungrouped', toMapping(variables), findLine(host))
   return inventory
 }

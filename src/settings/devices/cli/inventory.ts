@@ -1,3 +1,4 @@
+import { isJsonObject } from '../../../base/text/parse/json.ts'
 import type { FileMistake } from './device-list.ts'
 
 export type Variables = Record<string, unknown>
@@ -98,6 +99,14 @@ function expandRanges(pattern: string, limit: number): string[] | undefined {
     tails.map((rest) => head + value + rest),
   )
 }
+
+/** Ansible wraps the strings of inventory plugins, to keep them from being templated. */
+export const unwrapUnsafe = (value: unknown): unknown =>
+  isJsonObject(value) && '__ansible_unsafe' in value ? value.__ansible_unsafe : value
+
+/** Ansible reads curly quotes and invisible characters as a part of a name, which is never what was meant. */
+export const PASTED_TEXT_PROBLEM =
+  'this has curly quotes, a no-break space or an invisible character. Type it again, with straight quotes'
 
 /** A host with a mistake is still selected by what its text was meant to set. */
 export const guessVariables = (text: string): Variables =>

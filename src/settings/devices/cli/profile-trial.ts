@@ -1,18 +1,9 @@
-import { createRequire } from 'node:module'
 import { EXIT_STATUS, UserError } from '../../../base/messages/exit-status.ts'
-import { BUNDLE_DIR } from '../../../base/platform/install-location.ts'
 import type { CommandContext } from '../../../cli/core/command.ts'
 import { readUserFile } from '../../../cli/core/user-files.ts'
 import type { QueryArguments } from '../../../tables/core/table.ts'
 import type { Profiles } from '../profile.ts'
-
-interface ProfileBundle {
-  parseProfileFile(path: string, text: string): Promise<Profiles>
-  testProfilesOnWalk(path: string, text: string, profiles: Profiles): Promise<string>
-}
-
-/** The parsers are a separate bundle, because every command reads the whole of this one. */
-const loadBundle = (): ProfileBundle => createRequire(`${BUNDLE_DIR}/`)('./netq-profiles.js')
+import { loadParsers } from './parser-bundle.ts'
 
 function refuse(error: Error): never {
   throw new UserError(`${error.message}\nNothing was tested.`)
@@ -21,7 +12,7 @@ function refuse(error: Error): never {
 export async function readProfileFile(path: unknown): Promise<Profiles> {
   return path === undefined
     ? {}
-    : loadBundle()
+    : loadParsers()
         .parseProfileFile(String(path), readUserFile(String(path)))
         .catch(refuse)
 }
@@ -30,6 +21,6 @@ export async function readProfileFile(path: unknown): Promise<Profiles> {
 export async function testProfileOnWalk(args: QueryArguments, { io }: CommandContext): Promise<number> {
   const profiles = await readProfileFile(args.file)
   const path = String(args['walk-file'])
-  await io.out(await loadBundle().testProfilesOnWalk(path, readUserFile(path), profiles).catch(refuse))
+  await io.out(await loadParsers().testProfilesOnWalk(path, readUserFile(path), profiles).catch(refuse))
   return EXIT_STATUS.success
 }

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest'
 import { parseInWorker } from '../../../../src/settings/framework/server/parse-worker.ts'
 
-const createEdges = (count: number) =>
-  Array.from({ length: count }, (_, i) => `leaf${i}:swp1 -- spine${i}:swp1\n`).join('')
+function createGraph(count: number): string {
+  const edges = Array.from({ length: count }, (_, i) => `leaf${i}:swp1 -- spine${i}:swp1\n`)
+  return `graph {\n${edges.join('')}}`
+}
 
 it('parses a blueprint in a thread, and passes on its issues', async () => {
   expect(await parseInWorker('blueprint', 'a.dot', 'graph { a:1 -- b:1 a:2 -- unconnected }')).toEqual({
@@ -19,5 +21,5 @@ it.each([
   [{ timeoutMs: 50, heapMiB: 512 }, 'parsing needs more than 0.05 s'],
   [{ timeoutMs: 30_000, heapMiB: 24 }, 'parsing needs more than 24 MiB of memory'],
 ])('refuses a file beyond the limits %j', async (limits, message) => {
-  await expect(parseInWorker('blueprint', 'a.dot', createEdges(50_000), limits)).rejects.toThrow(message)
+  await expect(parseInWorker('blueprint', 'a.dot', createGraph(50_000), limits)).rejects.toThrow(message)
 })

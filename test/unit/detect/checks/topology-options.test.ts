@@ -33,18 +33,18 @@ it.each([
   ['LLDP="match_hostname=hostname"', 'core1.pod2.net', true],
   ['LLDP="match_hostname=hostname"', 'core2.pod1.net', false],
 ])('with `%s`, %s is core1.pod1.net: %s', async (options, peerHostname, matches) => {
-  expect(await check(createLeaf({ peerHostname }), `${options} leaf01:swp1 -- core1.pod1.net:swp1`)).toEqual(
-    matches ? [] : [`leaf01: miscabled: connected to ${peerHostname} swp1`],
-  )
+  expect(
+    await check(createLeaf({ peerHostname }), `${options} leaf01:swp1 -- "core1.pod1.net":swp1`),
+  ).toEqual(matches ? [] : [`leaf01: miscabled: connected to ${peerHostname} swp1`])
 })
 
 it('ignores the domain of a node with hostnametype=hostname, unless it tells two nodes apart', async () => {
   const network = createLeaf({ peerHostname: 'isp' }, 'leaf01.lab')
-  const cable = 'leaf01.example.net:swp1 -- isp:swp1'
+  const cable = '"leaf01.example.net":swp1 -- isp:swp1'
   const unknown = '? leaf01.example.net: no agent with this hostname'
   expect(await check(network, `hostnametype=hostname ${cable}`)).toEqual([])
   expect(await check(network, `hostnametype=fqdn ${cable}`)).toEqual([unknown])
-  expect(await check(network, `hostnametype=hostname ${cable} leaf01.x:1 -- isp:2`)).toContain(unknown)
+  expect(await check(network, `hostnametype=hostname ${cable} "leaf01.x":1 -- isp:2`)).toContain(unknown)
 })
 
 it.each<[Row, string[]]>([

@@ -41,12 +41,12 @@ it('reports all issues at once, with line numbers', async () => {
     await readIssues(`graph {
   "leaf01":"swp51" -- "spine01"
   leaf01:swp1 -- spine01:swp1
-  leaf02:swp1 -> spine01:swp2
+  leaf02 -- spine01:swp2
   leaf03:swp1 -- spine01:swp1
 }`),
   ).toEqual([
     'topology.dot, line 2: `"leaf01":"swp51" -- "spine01"` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"',
-    'topology.dot, line 4: `leaf02:swp1 -> spine01:swp2` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"',
+    'topology.dot, line 4: `leaf02 -- spine01:swp2` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"',
     'topology.dot, line 5: spine01 swp1 is used by more than one link (see line 3); correct or remove one',
   ])
   expect(await readIssues('graph {}')).toEqual([expect.stringContaining('the file defines no links')])
@@ -62,33 +62,28 @@ const TWO_CABLES = ['a p1 b p1', 'a p2 c p1']
 it.each([
   ['a setting before a cable', 'graph G { hostnametype="hostname" "a":"p1" -- "b":"p1"\n a:p2 -- c:p1 }'],
   ['a subgraph and a # comment', 'graph {\n subgraph rack { a:p1 -- b:p1 }\n a:p2 -- c:p1 # panel 3\n}'],
-  ['anonymous subgraphs', 'graph { {rank=same a b, c} { { a:p1 -- b:p1 } }; a:p2 -- {c:p1} }'],
-  ['comments inside an edge', '# {x}\ngraph { a /* 1 */ : p1 // 2\n -- b:p1 a:p2 -- c:p1 /* d:1 -- e:1 */ }'],
+  ['anonymous subgraphs', 'graph { {rank=same a b c} { { a:p1 -- b:p1 } } a:p2 -- {c:p1} }'],
+  [
+    'a brace on its own line',
+    '# {x}\ngraph G\n{\n subgraph rack\n {\n a:p1 -- b:p1// 1\n }\n a:p2 -- c:p1\n}',
+  ],
   ['a digraph', 'digraph "x y" { a:p1 -> b:p1; a:p2->c:p1 }'],
   ['keywords in any case', 'STRICT Graph G { NODE [a=b] SubGraph { a:p1 -- b:p1 } a:p2 -- c:p1 }'],
-  ['compass points', 'graph { a:p1:n -- b:p1:ne a:p2:_ -- c:"p1:sw" [headport=s] }'],
+  ['compass points', 'graph { a:p1:n -- b:p1:e a:"p2:ne" -- c:"p1:sw" [headport=s] }'],
   ['both names in one string', 'graph { "a:p1" -- "b:p1" "a:p2" -- c:p1 }'],
-  ['joined strings', 'graph { a:"p" + "1" -- b:"p\\\n1" a:p2 -- \\\n c:<p1> }'],
-  ['headport and tailport', 'graph { a -- b [tailport=p1][headport="p1:e"] edge [headport=p1] a:p2 -- c }'],
-  ['two graphs', 'graph one { a:p1 -- b:p1 }\ngraph two { a:p2 -- c:p1 }'],
-  ['no graph', 'a:p1 -- b:p1\na:p2 -- c:p1'],
-  ['an early brace', 'graph { a:p1 -- b:p1 }\n a:p2 -- c:p1 }'],
-  ['repeated cables', 'graph { a:p1 -- b:p1; B:p1 -- a:p1;; a:p2 -- c:p1, a:p2 -- c:p1 }'],
-  ['text from a word processor', "graph {\u00a0“a”:“p1” – “b”:“p1”\n ‘a’:'p2' — c:p1\u200b }"],
+  ['a continued line and an HTML string', 'graph { a:p1 -- b:"p\\\n1" a:p2 -- c:<p1> }'],
+  ['headport and tailport', 'graph { a -- b [tailport=p1 headport="p1:e"] edge [headport=p1] a:p2 -- c }'],
+  ['repeated cables', 'graph { a:p1 -- b:p1; B:p1 -- a:p1; a:p2 -- c:p1 a:p2 -- c:p1 }'],
   ['comment marks in strings', 'graph { a [l="http://x ] #"] a:p1 -- b:p1 [l=<<b>"</b>>] a:p2 -- c:p1 }'],
-  [
-    'loose attributes',
-    'graph {\nlabel = My own lab\na:p1 -- b:p1 [mac=0a:00:01 color=#f00 bold]\na:p2 -- c:p1}',
-  ],
   ['BFD options', 'graph { LLDP="" BFD="upMinTx=150" a:p1 -- b:p1 [BFD="bfdtmpl=X"] a:p2 -- c:p1 }'],
 ])('reads DOT with %s', async (_, text) => {
   expect(await listCables(text)).toEqual(TWO_CABLES)
 })
 
 it.each([
-  ['leaf-01.example.net:swp1.10--10.0.0.1:Gi0/1', ['leaf-01.example.net swp1.10 10.0.0.1 Gi0/1']],
+  ['"leaf-01.example.net":"swp1.10"--"10.0.0.1:Gi0/1"', ['leaf-01.example.net swp1.10 10.0.0.1 Gi0/1']],
   ['edge:1 -- node:01', ['edge 1 node 01']],
-  ['a:"xe-0/0/0:1" -- b:44:38:39:00:00:0e', ['a xe-0/0/0:1 b 44:38:39:00:00:0e']],
+  ['a:"xe-0/0/0:1" -- b:"44:38:39:00:00:0e"', ['a xe-0/0/0:1 b 44:38:39:00:00:0e']],
   ['a:1 -- b:1 a:2 -- b:2', ['a 1 b 1', 'a 2 b 2']],
   ['b [function="fake"] a:1 -- b:1 a:2 -- b:outbound a:3 -- unconnected', ['a 1 b 1']],
 ])('reads the names in %s', async (edges, cables) => {
@@ -99,23 +94,46 @@ it.each([
   ['a:1 -- b:1 -- c:2', 'joins more than two ports; write one edge for each cable'],
   ['a:1 -- {b c}', 'joins more than two ports'],
   ['a -- b', '`a -- b` is not a valid link'],
-  ['a:1 b:1', '`a:1 b:1` is not a valid link'],
-  ['a:1 - b:1', 'is not a valid link'],
-  ['a:1 -- b:', 'is not a valid link'],
-  ['"a:1"', 'has `a:1` outside any link'],
-  ['a 1 b 1', 'has `a` outside any link'],
-  ['a:1 -- b:Ethernet 1/1', 'has `1/1` outside any link; quote names that contain spaces'],
-  ['"a":"1 -- "b":"1"', 'has an unmatched quote'],
-  ['"a”:"1" -- "b":"1"', 'has an unmatched quote'],
-  ['a:1 -- b:1 [color=red', 'has a `[` without its `]`'],
-  ['/* a:1 -- b:1', 'starts a comment that does not end'],
-  ['a:1 → b:1', 'has `→` (U+2192) outside quotes'],
+  [
+    'a:1 b:1',
+    '`a:1 b:1` has an unexpected `b`; write one graph, with each name and value in straight quotes',
+  ],
+  ['a:1 - b:1', 'has an unexpected `-`'],
+  ['a:1 -- b:', 'has an unexpected `:`'],
+  ['label =', 'has an unexpected line break'],
+  ['"a": "1" -- b:1', 'has an unexpected `:`'],
+  ['a:1 -> b:1', 'join two ends with `--` in a graph'],
+  ['a:1 → b:1', 'has an unexpected character U+2192'],
+  ['“a”:“1” -- b:1', 'U+201C'],
+  ['a:1\u00a0-- b:1', 'U+00A0'],
+  ['"a\u200b":1 -- b:1', 'has a no-break space or an invisible character'],
+  ['a:1 -- b:"Gi\u00a00"', 'has a no-break space or an invisible character'],
+  ['a:1 -- b:Gi0/1', 'has an unexpected `/`'],
+  ['a:1 -- b:44:38:39:00:00:0e', 'has an unexpected'],
+  ['a:1 -- b:1 [label=uplink (100G)]', 'has an unexpected `(`'],
+  ['a:1 -- b:1 [color=#f00]', 'has an unexpected `#`'],
+  ['a:1 -- b:1 [LLDP]', 'has an unexpected `]`'],
+  ['} graph { a:1 -- b:1', 'write one graph'],
+  ['"a":"1 -- "b":"1"', 'with each name and value in straight quotes'],
+  ['"a”:"1" -- "b":"1"', 'a quote is not closed'],
+  // Each of these is valid DOT, with other cables than the author meant.
+  ...[
+    '"a:1"',
+    '"a:1 -- b:1"',
+    'a 1 b 1',
+    'leaf-01:1 -- b:1',
+    '10.0.0.1:1 -- b:1',
+    'a:1 -- b:swp1.10',
+    'a:1 -- b:eth-1 [color=red]',
+    'a:1 -- b:Ethernet 1',
+    'a:1 -- b:port#2',
+    'a:1 -- b:1:eth0',
+    'a:1 -- b:1-2:3 -- c:4',
+  ].map((statement) => [statement, 'as not belonging to any link; put each name in its own quotes']),
   ['a:1 -- a:1', 'a 1 is linked to itself'],
   ['a:1 -- b:1 [headport=2]', 'has another port in headport'],
   [`a:1 -- b:${'x'.repeat(256)}`, 'is not a valid name'],
   ['{'.repeat(5000), 'nests more than 32 subgraphs'],
-  ['a:1 -- b:1 [l=(x) a:2 -- b:2 [l=y]', 'has a `[` without its `]`'],
-  ['label = (x) a:2 -- b:2 (y)', 'outside quotes'],
   [
     'a:1 -- b:1 [LLDP="match_type=ifname"] b:1 -- a:1 [LLDP="match_type=portdescr"]',
     'different LLDP options',
@@ -131,11 +149,6 @@ it.each<[string, string, string?]>([
   ['[LLDP="matchtype=ifname,match_type=portdescr"]', 'is not an LLDP option', 'match_type=portdescr'],
   ['[LLDP="lldptmpl=none"]', 'names no template'],
   ['T="lldptmpl=T" LLDP="lldptmpl=T"', 'in the template of'],
-  ['[LLDP]', 'ignored `[LLDP]`'],
-  ['[label=uplink (100G), LLDP="match_type=portdescr"]', 'not valid DOT', 'match_type=portdescr'],
-  ['; label = Lab [rack 1]', 'ignored `label = Lab [rack 1]`'],
-  ["; label = Pod 1: Jo's (old) lab", 'not valid DOT'],
-  ['subgraph {', 'the file may be cut off'],
 ])('loads the cables around %s, with a warning', async (mistake, warning, options) => {
   const text = `graph {\n  a:1 -- b:1 ${mistake}\n  a:2 -- b:2\n}`
   const { cables, warnings } = await parseCablingBlueprint('topology.dot', text)
@@ -144,9 +157,33 @@ it.each<[string, string, string?]>([
   expect(warnings[0]).toMatch(/^topology\.dot, line [12]: /)
 })
 
-it('refuses a file that ends within a cable, and lists a limited number of issues', async () => {
-  expect(await readIssues('graph {\n a:1 -- b:1\n a:2 -- b')).toEqual([expect.stringContaining('line 3')])
-  expect((await readIssues('a -- b\n'.repeat(60))).slice(50)).toEqual(['topology.dot: and 10 more'])
+const COMPLETE_DOT = `/* lab */ graph "lab" {
+  "a" [function="leaf"] // {}
+  subgraph rack { "a":"p1" -- "b":"p1" [label="}"] }
+  a:p2 -- c:p1;
+}`
+
+it.each([
+  ['DOT', COMPLETE_DOT],
+  ['JSON', '{"links": [[{"node": "a", "interface": "p1"}, {"node": "b", "interface": "p1"}]]\n}'],
+])('refuses %s that is cut off at any point', async (_, text) => {
+  expect(await listCables(text)).toContain('a p1 b p1')
+  for (let length = 0; length < text.length; length++) {
+    const issues = await readIssues(text.slice(0, length))
+    expect(issues[0], text.slice(0, length)).toMatch(/^topology\.dot, line \d+: /)
+  }
+})
+
+it('says that a file may be incomplete, and refuses edges outside a graph', async () => {
+  expect(await readIssues('graph {\n a:1 -- b:1\n')).toEqual([
+    expect.stringContaining('line 2: the file ends before its graph does; check that the file is complete'),
+  ])
+  expect(await readIssues('a:1 -- b:1\n')).toEqual([expect.stringMatching(/line 1: .* write one graph/)])
+})
+
+it('lists a limited number of issues', async () => {
+  const issues = await readIssues(`graph {\n${'a -- b\n'.repeat(60)}}`)
+  expect(issues.slice(50)).toEqual(['topology.dot: and 10 more'])
 })
 
 it('applies the options of ptmd from the graph, templates, defaults and edges', async () => {
@@ -189,14 +226,21 @@ const AIR_EXPORT = JSON.stringify(
 it.each([
   ['an export', AIR_EXPORT],
   ['content as a string', JSON.stringify({ content: JSON.stringify(AIR_CONTENT) })],
-  ['comments', `// lab\n${AIR_EXPORT.replace('"links": [', '"links": [ /* 1 */ // "2\n')}`],
-  ['curly quotes', AIR_EXPORT.replace(/"(.*?)"/g, '“$1”')],
 ])("reads Air's JSON: %s", async (_, text) => {
   expect(await parseCablingBlueprint('a.json', text)).toEqual({
     cables: [['a', 'p1', 'b', 'p1']],
     skippedPorts: 3,
     warnings: [],
   })
+})
+
+it.each([
+  ['a comment', '// uplinks\n[{"node": "a", "interface": "1"}'],
+  ['curly quotes', '[{"node": “a”, "interface": "1"}'],
+])('refuses JSON with %s', async (_, start) => {
+  expect(await readIssues(`{"links": [\n${start}, {"node": "b", "interface": "1"}]]}`)).toEqual([
+    expect.stringMatching(/line 2: .* is not valid JSON; .* straight quotes, and remove any comments/),
+  ])
 })
 
 it('reads DOT, numeric ports and options from JSON, and refuses an unknown kind of end', async () => {
@@ -210,7 +254,7 @@ it('reads DOT, numeric ports and options from JSON, and refuses an unknown kind 
 it.each(['# café\ngraph {\n a:p1 -- b:p1 // x\n}\n', AIR_EXPORT])(
   'gives the same result for other line ends and encodings (%#)',
   async (text) => {
-    const texts = [text.replaceAll('\n', '\r\n'), text.replaceAll('\n', '\r'), `\ufeff${text}`]
+    const texts = [text.replaceAll('\n', '\r\n'), text.replaceAll('\n', '\r')]
     const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
     for (const variant of [...texts, decodeUserText('topology', utf16)])
       expect(await listCables(variant)).toEqual(['a p1 b p1'])

@@ -122,6 +122,7 @@ describe("NetBox's cables", () => {
     'ID,Termination A,Termination B,Status,Device A,Device B\n1,e1 (uplink),e2,Connected,a,b\n2,e3,e3,Planned,a,b',
     'ID;Side A;Termination A;Side B;Termination B\n1;a;e1;b;e2\n2;a;PSU1;pdu;4',
     'side_a_device,side_a_type,side_a_name,side_b_device,side_b_type,side_b_name\na,dcim.interface,e1,b,dcim.interface,e2\na,dcim.consoleport,0,c,dcim.consoleserverport,1',
+    'Label,Device A,Termination A,Device B,Termination B\n# x,a,e9,b,e9\n#12,a,e1,b,e2\n#13,a,aux,b,1',
     JSON.stringify({ results }),
     'ID,Abschlusspunkt A,Abschlusspunkt B,Status,Gerät A,Gerät B\n1,e1,e2,Verbunden,a,b\n2,e3,e3,Geplant,a,b',
     'ID,终端,本端A,对端B,状态,设备A,设备B\n1,,e1,e2,已连接,a,b\n2,,e3,e3,已规划,a,b',
@@ -146,6 +147,14 @@ describe("NetBox's cables", () => {
 
   it.each([
     ['ID,Termination A,Termination B\n1,e1,e2', 'All Data'],
+    [
+      'Device A,Termination A,Device B,Termination B\na,e1,b,e1\na,e2,b',
+      'line 3: the file ends in the middle',
+    ],
+    [
+      'Device A,Termination A,Device B,Termination B\na,e1,b,"e1\na,e2,b,e2\n',
+      'line 2: a quote is not closed',
+    ],
     [JSON.stringify({ next: 'page2', results }), 'one page'],
     [toPage(0, 3) + toPage(0, 3) + toPage(1, 3), 'put all pages into the file'],
   ])('are refused if incomplete: %#', async (text, message) => {

@@ -1,14 +1,16 @@
-import { UserError } from '../../base/messages/exit-status.ts'
-import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../base/text/format/table.ts'
-import { isValidHostname, normalizeHostname } from '../../base/text/net/hostname.ts'
+import { UserError } from '../../../base/messages/exit-status.ts'
+import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../../base/text/format/table.ts'
+import { isValidHostname, normalizeHostname } from '../../../base/text/net/hostname.ts'
 import {
   LABEL_KEY_PATTERN,
   LABEL_VALUE_PATTERN,
   type Labels,
   MAX_LABELS,
-} from '../../base/text/net/labels.ts'
-import { isJsonObject, parsePythonJson } from '../../base/text/parse/json.ts'
+} from '../../../base/text/net/labels.ts'
+import { isJsonObject, parsePythonJson } from '../../../base/text/parse/json.ts'
+import { unwrapUnsafe } from '../../devices/cli/inventory.ts'
+import { readInventoryDocument } from '../../devices/cli/inventory-yaml.ts'
 
 const MAX_LISTED_HOSTS = 5
 const GROUP_PREFIX = 'group:'
@@ -32,11 +34,7 @@ export interface InventoryLabels {
   readonly warnings: readonly string[]
 }
 
-/** Ansible wraps the strings of inventory plugins, to keep them from being templated. */
-const unwrap = (value: unknown) =>
-  isJsonObject(value) && '__ansible_unsafe' in value ? value.__ansible_unsafe : value
-
-const listItems = (value: unknown): unknown[] => (Array.isArray(value) ? value : [value]).map(unwrap)
+const listItems = (value: unknown): unknown[] => (Array.isArray(value) ? value : [value]).map(unwrapUnsafe)
 
 /** @param path such as `custom_fields.pod`. NetBox's plugin wraps single values in lists by default. */
 const fromVariable =
@@ -173,33 +171,22 @@ function toLabelValue(key: string, values: readonly unknown[]): { value?: string
   return { value, problem: `replaced spaces or symbols in ${key} with dashes` }
 }
 
+/** An import replaces all labels, so it needs the variables as only Ansible can resolve them. */
 function parseInventory(file: string, text: string): Map<string, InventoryHost> {
   const document = parsePythonJson(text)
-  const { _meta: meta, ...groups } = isJsonObject(document) ? document : {}
-  if (!isJsonObject(meta))
+  const inventory = isJsonObject(document) && isJsonObject(document._meta) && readInventoryDocument(document)
+  if (!inventory || inventory.mistakes.length > 0)
     refuse(
       `${file} is not the complete JSON output of ansible-inventory. Create it with: ansible-inventory -i <inventory> --list > inventory.json`,
     )
-  const hostvars = isJsonObject(meta.hostvars) ? meta.hostvars : {}
-  const parents = new Map<string, string[]>()
-  const groupsByHost = new Map(Object.keys(hostvars).map((name) => [name, new Set<string>()]))
-  const listNames = (value: unknown) => listItems(value).filter((name) => typeof name === 'string')
-  for (const [group, members] of Object.entries(groups)) {
-    if (!isJsonObject(members)) continue
-    if (isJsonObject(members.vars) && Object.keys(members.vars).length > 0)
-      refuse(`${file} keeps variables in its groups. Run ansible-inventory --list without --export`)
-    for (const child of listNames(members.children))
-      parents.set(child, [...(parents.get(child) ?? []), group])
-    for (const name of listNames(members.hosts))
-      groupsByHost.set(name, (groupsByHost.get(name) ?? new Set<string>()).add(group))
-  }
+  if (inventory.groups.values().some(({ variables }) => Object.keys(variables).length > 0))
+    refuse(`${file} keeps variables in its groups. Run ansible-inventory --list without --export`)
   // ansible-inventory also succeeds if its plugin could not reach the source.
-  if (groupsByHost.size === 0) refuse(`${file} has no hosts. Check the warnings of ansible-inventory`)
+  if (inventory.hosts.size === 0) refuse(`${file} has no hosts. Check the warnings of ansible-inventory`)
   return new Map(
-    [...groupsByHost].map(([name, names]) => {
-      // Iterating a Set also visits the entries added during the loop.
-      for (const group of names) for (const parent of parents.get(group) ?? []) names.add(parent)
-      return [name, { variables: hostvars[name], groups: names }]
-    }),
+    [...inventory.hosts].map(([name, host]) => [
+      name,
+      { variables: host.variables, groups: new Set(inventory.listGroups(host)) },
+    ]),
   )
 }
