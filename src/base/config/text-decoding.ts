@@ -26,27 +26,3 @@ export function decodeUserText(path: string, bytes: Uint8Array): string {
 
 /** Converts CRLF and CR to LF, and also a CRLF that was converted twice. */
 export const normalizeLineEnds = (text: string): string => text.replace(/\r{1,2}\n|\r/g, '\n')
-
-/**
- * Replaces no-break and typographic spaces with plain ones, and removes invisible characters. Both come with
- * text that is copied from a web page or a word processor. Line numbers do not change. Joiners stay
- * between other characters than ASCII, because emoji and some scripts need them.
- */
-export function normalizeSpaces(text: string): string {
-  return text
-    .replace(/[\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000]/g, ' ')
-    .replace(/[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/g, '')
-    .replace(/(?<![^\0-\x7f])(\u200c|\u200d)+|(\u200c|\u200d)+(?![^\0-\x7f])/g, '')
-}
-
-/**
- * Repairs shell or SQL text that was copied from a document: pairs of curly quotes and typographic spaces
- * become plain ones, except within straight quotes.
- */
-export function straightenCode(code: string): string {
-  const parts = /('[^']*'|"[^"]*")|(?<!\w)“([^“”"]*)”|(?<!\w)‘([^‘’']*)’|[^ -~]/gu
-  return code.replace(parts, (part, straight?: string, double?: string, single?: string) => {
-    if (double !== undefined) return `"${double}"`
-    return single !== undefined ? `'${single}'` : (straight ?? normalizeSpaces(part))
-  })
-}

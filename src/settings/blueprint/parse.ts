@@ -46,7 +46,7 @@ async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
   const netbox = parseCableJson(path, text) ?? parseCableCsv(path, text)
   if (netbox) return netbox
   if (!JSON_START.test(text)) return parseDotLinks(path, text)
-  requireJsonSyntax(path, text)
+  await requireJsonSyntax(path, text)
   const parsed = await parseJsonLinks(path, text)
   return typeof parsed === 'string' ? parseLinks(`${path} (content)`, parsed) : parsed
 }

@@ -6,8 +6,6 @@ import { parsePtmOptions } from './ptm-options.ts'
 
 /** Air's names for the far end of a port that has no cable. */
 const NO_CABLE = ['unconnected', 'outbound', 'exit']
-const STRING_OR_COMMENT =
-  /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[“”„]([^"“”\n]*)["“”]|(\/\*[\s\S]*?\*\/|(?<![^\s,[\]{}])(?:\/\/|#).*)/g
 
 function nameSchema(key: string) {
   const message = `\`${key}\` must be a name`
@@ -39,15 +37,6 @@ const contentSchema = z.object(
 )
 /** Tells the loader which values are text. It cannot look into the preprocessing of `endSchema`. */
 const loaderSchema = z.object({ links: z.array(z.array(z.union([endpointSchema, z.string()]))) })
-
-/** Blanks out comments and straightens curly quotes. Line numbers do not change. */
-export function normalizeJson(text: string): string {
-  return text.replace(
-    STRING_OR_COMMENT,
-    (match, curly?: string, comment?: string) =>
-      comment?.replace(/[^\n]/g, ' ') ?? (curly === undefined ? match : `"${curly}"`),
-  )
-}
 
 /**
  * Reads JSON whose `links` are pairs of {node, interface}, at the top level or under `content`.
