@@ -8,7 +8,7 @@ const CONTENTS = {
   key: 'a private key in PEM format without a passphrase',
 }
 
-/** Throws UserError, which never quotes the file, unless it has that content. The server validates the rest. */
+/** Throws UserError unless the file has that content, and never quotes it. The server checks the rest. */
 export function readPemFile(path: string, wanted: keyof typeof CONTENTS): string {
   const bytes = readKeyBytes(path)
   // A binary format, such as DER, gets the same error as any other.

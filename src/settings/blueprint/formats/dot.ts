@@ -158,8 +158,8 @@ class DotReader {
   }
 
   /**
-   * To DOT, the remains of a mistyped link are nodes. It reads `leaf-01:swp1 -- b:swp1.10` as the node `leaf`,
-   * a cable from `-01` to `swp1`, and the node `.10`.
+   * To DOT, the remains of a mistyped link are nodes. It reads `leaf-01:swp1 -- b:swp1.10` as the node
+   * `leaf`, a cable from `-01` to `swp1`, and the node `.10`.
    */
   private checkNode(
     { id, children }: NodeASTNode,
