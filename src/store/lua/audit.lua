@@ -18,7 +18,9 @@ end
 local function append_audit(_, args)
   local now = int(now_ms())
   for i = 1, #args, 5 do
-    local sender, sequence, category = args[i], tonumber(args[i + 1]), args[i + 2]
+    local sender = args[i]
+    local sequence = tonumber(args[i + 1])
+    local category = args[i + 2]
     local last = tonumber(match(call('HGET', AUDIT_SENDERS, sender) or '0', '^%d+'))
     if sequence > last then
       local stream = audit_stream(category)

@@ -24,16 +24,21 @@ local function master_heartbeat(_, args)
   end
   local epoch = max(parse_uint(args[1]) or 0, tonumber(fields[2] or 0))
   call('HSET', cluster, 'marker-epoch', int(epoch), 'marker-time', int(now))
-  local log_lead, stats_lead = advance_stream('log', now, elapsed), advance_stream('stats', now, elapsed)
+  local log_lead = advance_stream('log', now, elapsed)
+  local stats_lead = advance_stream('stats', now, elapsed)
   -- The caller may have read the clock on the other side of a jump.
   if elapsed and args[2] - now <= MAX_HEARTBEAT_PAUSE_MS then
     trim_stream('log', args[2], log_lead)
     trim_stream('stats', args[3], stats_lead)
   end
   local roles = CONTROL .. 'roles'
-  local present, from, to, changed = {}, nil, nil, false
+  local present = {}
+  local from = nil
+  local to = nil
+  local changed = false
   for i = 5, #args, 2 do
-    local ip, role = args[i], args[i + 1]
+    local ip = args[i]
+    local role = args[i + 1]
     present[ip] = true
     local old = call('HGET', roles, ip)
     local old_role = old and match(old, '^(%S+)')

@@ -12,7 +12,8 @@ local function store_record(key, record)
 end
 
 local function is_unchanged(guard)
-  local hash, values = CONTROL .. guard.hash, {}
+  local hash = CONTROL .. guard.hash
+  local values = {}
   if guard.isWhole and call('HLEN', hash) ~= #guard.fields then return false end
   for i, field in ipairs(guard.fields) do values[i] = call('HGET', hash, field) or '' end
   return redis.sha1hex(table.concat(values, '\n')) == guard.digest

@@ -1,10 +1,12 @@
 -- The preconditions and side effects of devices without an agent and their credentials, for netq_configure.
 
-local DEVICES, CREDENTIALS = CONTROL .. 'devices', CONTROL .. 'credentials'
+local DEVICES = CONTROL .. 'devices'
+local CREDENTIALS = CONTROL .. 'credentials'
 
 -- Lists the devices whose field has this value. Searching the text is cheaper than decoding it.
 local function find_devices(field, value)
-  local found, text = {}, '"' .. field .. '":"' .. value .. '"'
+  local found = {}
+  local text = '"' .. field .. '":"' .. value .. '"'
   for _, record in ipairs(call('HVALS', DEVICES)) do
     if find(record, text, 1, true) then found[#found + 1] = decode(record) end
   end

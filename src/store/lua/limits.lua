@@ -14,8 +14,17 @@ local TABLES = { @TABLES@ }
 local LARGE_ROW_BYTES = 8192
 
 -- The rest is in a block, because Lua allows only 200 locals in scope.
-local get_quotas, reset_usage, load_usage, find_exceeded_limit, charge_batch, charge_full_sync, limited_error
-local check_new_host_limits, count_new_host, read_history_days, keep_audit_days
+local get_quotas
+local reset_usage
+local load_usage
+local find_exceeded_limit
+local charge_batch
+local charge_full_sync
+local limited_error
+local check_new_host_limits
+local count_new_host
+local read_history_days
+local keep_audit_days
 do
 
 -- Both token buckets hold one minute's allowance, because a full sync arrives as a burst.
@@ -25,7 +34,9 @@ local MAX_DEBT_MS = 120000
 -- A rejection within this time of the previous one continues the same throttling period.
 local THROTTLE_PERIOD_MS = 60000
 -- Hosts measured per call (queued ones, plus a random selection), and rows sampled per table.
-local MAX_QUEUED_MEASUREMENTS, RANDOM_MEASUREMENTS, SAMPLED_ROWS = 40, 10, 100
+local MAX_QUEUED_MEASUREMENTS = 40
+local RANDOM_MEASUREMENTS = 10
+local SAMPLED_ROWS = 100
 -- Above this many rows, a table is measured in full for only one host per call.
 local SMALL_TABLE_ROWS = 1000
 -- After this long without netq_tend, this server was not the master and its usage data is outdated.
@@ -36,7 +47,11 @@ local CLOCK_STEP_MS = 1000
 -- second at the row limit. Several in a row would trigger a failover. So once hosts above LARGE_HOST_ROWS
 -- have used up the time budget, further ones wait until the master has been free for twice the time spent.
 -- The time is the larger of the measured duration and an estimate from the per-row costs on an idle machine.
-local LARGE_HOST_ROWS, SYNC_BUDGET_MS, MAX_SYNC_REST_MS, SCAN_US_PER_ROW, DELETE_US_PER_ROW = 1000, 1000, 10000, 0.5, 4
+local LARGE_HOST_ROWS = 1000
+local SYNC_BUDGET_MS = 1000
+local MAX_SYNC_REST_MS = 10000
+local SCAN_US_PER_ROW = 0.5
+local DELETE_US_PER_ROW = 4
 local TOTALS = DATA .. 'totals'
 
 -- Since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest reason.
@@ -44,13 +59,19 @@ local counters = { logged = 0, sampled = 0, refused = 0 }
 -- Usage by host: rows, size, tables ("link route "), when its two buckets will be full again
 -- (changes_full_at, pace_full_at), and the set of tables that received a large row (large_row_tables).
 local usage_by_host = {}
--- The set of hosts to measure; when each new-host bucket will be full again; the time of the last netq_tend;
--- the end of the rest period after full syncs; and the latest clock reading.
-local to_measure, arrivals_full_at, last_tend_at, sync_rest_until, last_clock = {}, {}, 0, 0, 0
+-- The set of hosts to measure.
+local to_measure = {}
+-- When each new-host bucket will be full again.
+local arrivals_full_at = {}
+local last_tend_at = 0
+-- The end of the rest period after full syncs.
+local sync_rest_until = 0
+local last_clock = 0
 -- The unaccepted hosts as of the last netq_tend: their set, their number and an upper bound of their size.
 local unaccepted = { hosts = {}, count = 0, size = 0 }
 
-local limits_text, limits
+local limits_text
+local limits
 local function parse_limits(cluster)
   local text = cluster[5] or ''
   if text ~= limits_text then
@@ -99,9 +120,12 @@ end
 
 -- Counts the rows that a batch would add. Only called near the limit, because it reads from Redis.
 local function count_new_rows(host, changes)
-  local keys_by_table, new = {}, 0
+  local keys_by_table = {}
+  local new = 0
   for i = 1, #changes, 4 do
-    local op, tbl, key = changes[i], changes[i + 1], changes[i + 2]
+    local op = changes[i]
+    local tbl = changes[i + 1]
+    local key = changes[i + 2]
     if op == 'P' or op == 'S' then
       local keys = keys_by_table[tbl] or {}
       keys_by_table[tbl] = keys
@@ -121,7 +145,8 @@ end
 
 -- Returns the table names that are not in `known` ("link route "), in the same format, and their count.
 local function find_new_tables(known, names)
-  local new, n = '', 0
+  local new = ''
+  local n = 0
   for name in pairs(names) do
     if not find(' ' .. known, ' ' .. name .. ' ', 1, true) then new, n = new .. name .. ' ', n + 1 end
   end
@@ -130,7 +155,9 @@ end
 
 -- Returns the code and value of the limit that a batch would exceed, and the retry delay in ms; nil if none.
 function find_exceeded_limit(writer, batch, bytes)
-  local quotas, usage, now = writer.quotas, writer.usage, writer.now
+  local quotas = writer.quotas
+  local usage = writer.usage
+  local now = writer.now
   if quotas.changes and usage.changes_full_at - now > BURST_MS then
     return 'changes', quotas.changes, usage.changes_full_at - now - BURST_MS
   end
@@ -170,7 +197,8 @@ end
 -- Charges an applied batch to its host. `work` is in the units of MAX_WORK (batch.lua), and `added` is the
 -- net number of rows added.
 function charge_batch(writer, batch, bytes, work, added, logged, sampled)
-  local quotas, usage = writer.quotas, writer.usage
+  local quotas = writer.quotas
+  local usage = writer.usage
   if quotas.changes then usage.changes_full_at = spend(usage.changes_full_at, writer.now, work, quotas.changes) end
   -- Charge even while memory is plentiful, so that the heaviest writers are throttled first when it runs low.
   if quotas.fair then
@@ -235,7 +263,9 @@ local function measure(host)
   local key = agent_key(host)
   local fields = call('HMGET', key, 'id', 'tables', 'rows', 'size')
   if not fields[1] then return end
-  local names, rows, size = {}, 0, 0
+  local names = {}
+  local rows = 0
+  local size = 0
   for _, name in ipairs(TABLES) do names[name] = true end
   for name in string.gmatch(fields[2] or '', '%S+') do names[name] = true end
   for name in pairs(names) do
@@ -270,7 +300,8 @@ end
 -- hosts. Returns the bytes written to the log and to the statistics since the last call, the number of hosts,
 -- and how many of those are unaccepted.
 local function tend(_, args)
-  local hosts, now = call('SCARD', DATA .. 'hosts'), now_ms()
+  local hosts = call('SCARD', DATA .. 'hosts')
+  local now = now_ms()
   if now - last_tend_at > USAGE_EXPIRY_MS then reset_usage() end
   last_tend_at = now
   if call('HGET', CONTROL .. 'cluster', 'limits') ~= args[1] then

@@ -5,9 +5,13 @@
 -- from the last observation is logged as a change with batch number 0. Returns the number of differences.
 -- Called by the notifier that evaluates alerts.
 local function observe(_, args)
-  local now, changed_count = int(now_ms()), 0
+  local now = int(now_ms())
+  local changed_count = 0
   for i = 1, #args, 4 do
-    local tbl, host, key, row = args[i], args[i + 1], args[i + 2], args[i + 3]
+    local tbl = args[i]
+    local host = args[i + 1]
+    local key = args[i + 2]
+    local row = args[i + 3]
     local field = tbl .. '\t' .. host .. '\t' .. key
     local old = call('HGET', CONTROL .. 'observed', field) or ''
     if old ~= row then
@@ -91,7 +95,8 @@ end, 'allow-oom')
 -- netq_pulse server value
 -- Shows that a notifier with duties lives, and forgets the pulses of former members.
 register_for_servers('netq_pulse', function(_, args)
-  local key, members = CONTROL .. 'alerting', ' ' .. (call('HGET', CONTROL .. 'cluster', 'servers') or '') .. ' '
+  local key = CONTROL .. 'alerting'
+  local members = ' ' .. (call('HGET', CONTROL .. 'cluster', 'servers') or '') .. ' '
   for _, field in ipairs(call('HKEYS', key)) do
     local server = match(field, '^pulse (.*)')
     if server and not find(members, ' ' .. server .. ' ', 1, true) then call('HDEL', key, field) end

@@ -29,7 +29,8 @@ PRECONDITIONS['free-name'] = function(key, record, requires)
   local name = decode(record.text).name
   local fields = call('HGETALL', key)
   local settled = now_ms() - max(0, unsettled_ms(now_ms()))
-  local field, expired
+  local field
+  local expired
   for i = 1, #fields, 2 do
     local entry = decode(fields[i + 1])
     if entry.name == name then field = fields[i] end

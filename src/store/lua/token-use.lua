@@ -4,7 +4,8 @@
 -- Stores the last use in the records of API tokens. `uses` is a JSON list of {name, created, at, address}.
 -- Tokens that were deleted or have a later use are skipped, unless a wrong clock has put that in the future.
 local function record_token_use(_, args)
-  local hash, uses = CONTROL .. 'tokens', {}
+  local hash = CONTROL .. 'tokens'
+  local uses = {}
   for _, use in ipairs(decode(args[1])) do uses[use.name] = use end
   local fields = call('HGETALL', hash)
   for i = 1, #fields, 2 do
