@@ -102,7 +102,8 @@ export class InstalledCertificate {
     const copy = readIfRegularFile(installedCertificate)
     if (copy === undefined) this.details = undefined
     else this.details ??= describeIfValid(copy)
-    const [certificate, key] = [operatorCertificate, operatorKey].map(readSource)
+    const certificate = readSource(operatorCertificate)
+    const key = readSource(operatorKey)
     const sources = JSON.stringify([certificate, key])
     this.isChanging = this.previousSources !== undefined && sources !== this.previousSources
     this.previousSources = sources

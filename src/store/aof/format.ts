@@ -36,7 +36,9 @@ export function parseAofManifest(manifest: string): string[] {
     if (line === '' || line.startsWith('#')) continue
     const words = line.trim().split(/\s+/)
     const values = new Map(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]] as const] : [])))
-    const [name = '', sequence = '', type] = ['file', 'seq', 'type'].map((key) => values.get(key))
+    const name = values.get('file') ?? ''
+    const sequence = values.get('seq') ?? ''
+    const type = values.get('type')
     const isWellFormed = words.length % 2 === 0 && /^\w[\w.-]*$/.test(name) && /^\d+$/.test(sequence)
     if (!isWellFormed || (type !== 'b' && type !== 'i' && type !== 'h'))
       throw new Error(`${AOF_MANIFEST} has an unrecognized line: ${JSON.stringify(line.slice(0, 200))}`)

@@ -31,7 +31,8 @@ export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
   const ports = json ? parseJsonObjects(repairIproute4Tunnels(json), vlanTunnelSource, ['ifname']) : []
   return ports.flatMap((port) =>
     getObjectList(port, 'tunnels').map((tunnel) => {
-      const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))
+      const vlan = getNumber(tunnel, 'vlan') ?? 0
+      const vni = getNumber(tunnel, 'tunid') ?? 0
       return { port: getString(port, 'ifname')!, vlan, vni, last: getNumber(tunnel, 'tunidEnd') ?? vni }
     }),
   )

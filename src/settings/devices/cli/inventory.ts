@@ -86,7 +86,8 @@ function expandRanges(pattern: string, limit: number): string[] | undefined {
   const [, head, first = '', last = '', step = '1', tail = ''] = RANGE_PATTERN.exec(pattern) ?? []
   if (head === undefined) return /[[\]]/.test(pattern) ? undefined : [pattern]
   const isLetters = /\D/.test(last)
-  const [from, to] = isLetters ? [first.charCodeAt(0), last.charCodeAt(0)] : [Number(first), Number(last)]
+  const from = isLetters ? first.charCodeAt(0) : Number(first)
+  const to = isLetters ? last.charCodeAt(0) : Number(last)
   const count = Math.floor((to - from) / Number(step)) + 1
   const tails =
     count > 0 && count <= limit && isLetters === /\D/.test(first) && expandRanges(tail, limit / count)
