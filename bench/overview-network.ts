@@ -6,7 +6,7 @@ import {
   type StoredAlert,
 } from '../src/detect/definitions/alerts/alert.ts'
 import { checkNames } from '../src/query/definitions/check-specs.ts'
-import { formatClusterField } from '../src/store/read/alerts.ts'
+import { formatClusterField } from '../src/store/client/keys.ts'
 import { Clos } from './clos.ts'
 import { connectToStore } from './clusters.ts'
 import { seedStore } from './seed-store.ts'

@@ -6,6 +6,7 @@ import {
   type Logger,
 } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
+import type { ValidationResult } from '../detect/definitions/alerts/validation-result.ts'
 import { VALIDATION_KEY_PREFIX } from '../detect/definitions/events/system-events.ts'
 import { runQueryRoute } from '../query/definitions/routes.ts'
 import type { StoreHealth } from '../query/definitions/store-reader.ts'
@@ -13,7 +14,6 @@ import {
   isValidationDue,
   raisesNoEvents,
   type ScheduledValidation,
-  type ValidationResult,
   withBuiltinValidations,
 } from '../settings/validations/schema.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'

@@ -1,6 +1,7 @@
 import { z } from 'zod'
+import type { ValidationResult } from '../detect/definitions/alerts/validation-result.ts'
 import { formatTraceArguments, TRACE_CHECK } from '../settings/validations/saved-trace.ts'
-import type { ScheduledValidation, ValidationResult } from '../settings/validations/schema.ts'
+import type { ScheduledValidation } from '../settings/validations/schema.ts'
 
 export type ValidationOutcome = Pick<
   ValidationResult,

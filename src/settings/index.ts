@@ -25,4 +25,5 @@ export const SETTING_DIRECTORIES: readonly string[] = [
   'custom-checks',
   'audit-syslog',
   'sso',
+  'changes',
 ]

@@ -1,6 +1,10 @@
 import { z } from 'zod'
-import { counterSchema, ipSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
-import { SETTING_NAME_PATTERN } from '../../settings/framework/named-setting.ts'
+import {
+  counterSchema,
+  ipSchema,
+  type SchemaOutput,
+  SETTING_NAME_PATTERN,
+} from '../../base/messages/schemas.ts'
 
 /** Keeps a report below the 64 KB limit of the route. */
 export const MAX_TOKEN_USES_PER_REPORT = 200

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import type { SchemaOutput } from '../../base/messages/schemas.ts'
 import { containsSubnet, type IpPrefix, isRoutable, parsePrefix } from '../../base/text/net/ip.ts'
-import type { IntentRule } from '../../settings/intent/schema.ts'
 
 /**
  * The pairs that the master assigns to an agent. They are stored, and sent in the reply to a heartbeat, as
@@ -24,7 +23,7 @@ function isProbeable(address: IpPrefix): boolean {
   return isRoutable(address) && !excludedPrefixes.some((prefix) => containsSubnet(prefix, address))
 }
 
-const addressSchema = z
+export const probeAddressSchema = z
   .string()
   .max(45)
   .refine((text) => {
@@ -34,8 +33,8 @@ const addressSchema = z
 
 export const probePairSchema = z.object({
   vrf: z.string().regex(/^\w[\w.-]{0,14}$/),
-  source: addressSchema,
-  target: addressSchema,
+  source: probeAddressSchema,
+  target: probeAddressSchema,
   targetHostname: z.string().regex(/^[\w.-]{1,253}$/),
   kind: z.enum(['host', 'loopback', 'vtep']),
 })
@@ -70,20 +69,6 @@ export const assignmentSchema = z
     flows: all.filter((one) => one.kind === 'flow'),
   }))
   .pipe(z.object({ pairs: assignedPairsSchema, flows: z.array(flowProbeSchema).max(MAX_FLOW_PROBES) }))
-
-/** Returns why no packet may be sent for a rule, or undefined if it can be probed. */
-export function findProbeProblem({
-  kind,
-  targets,
-  protocol,
-  ports = [],
-}: Omit<IntentRule, 'name'>): string | undefined {
-  if (kind !== 'reach') return 'only a `reach` rule can be probed'
-  if (targets.length > 1 || !addressSchema.safeParse(targets[0]).success)
-    return 'a probe needs one unicast address in `reach`, which is not link-local'
-  if (protocol === 'udp') return 'UDP cannot be probed'
-  return ports.length > 1 || ports[0]?.includes('-') ? 'a probe needs a single port' : undefined
-}
 
 /** Splits an assignment into its version and its unvalidated JSON. */
 export function splitAssignment(text: string): { readonly version: string; readonly json: string } {

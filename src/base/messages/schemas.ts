@@ -60,3 +60,5 @@ export function validateWithSchema<T>(schema: z.ZodType<T>, value: unknown, desc
   const location = issue?.path.join('.') || 'top level'
   throw new Error(toPrintable(`${description} (${location}: ${issue?.message})`).slice(0, 300))
 }
+
+export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/

@@ -1,13 +1,9 @@
 import { hash } from 'node:crypto'
-import {
-  type FlowProbe,
-  findProbeProblem,
-  MAX_FLOW_PROBES,
-  toPairKey,
-} from '../../agent/definitions/probe-assignment.ts'
+import { type FlowProbe, MAX_FLOW_PROBES, toPairKey } from '../../agent/definitions/probe-assignment.ts'
 import { isInSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
 import type { AgentRecord } from '../../query/definitions/store-reader.ts'
+import { findProbeProblem } from '../../settings/intent/probed-rules.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import type { Endpoint } from './endpoints.ts'
 import { forEachInSlices } from './time-slices.ts'

@@ -221,3 +221,5 @@ export const SESSION_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
   ['Total Sessions', 'totalSessionCount', 'checkedItems'],
   ['Failed Sessions', 'failedSessionCount', 'failedItems'],
 ]
+
+export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']

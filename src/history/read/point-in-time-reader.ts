@@ -1,6 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
 import { BASELINE_SERIES, type BaselineRows } from '../../detect/definitions/baseline.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type {
@@ -13,7 +14,6 @@ import type {
   StoreReader,
 } from '../../query/definitions/store-reader.ts'
 import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
-import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'

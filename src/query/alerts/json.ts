@@ -1,3 +1,4 @@
+import { CHECK_VERDICTS } from '../../detect/check-engine/types.ts'
 import {
   ALERT_STATES,
   type Alert,
@@ -13,7 +14,6 @@ import { isFlapping, predictResolution } from '../../detect/definitions/alerts/r
 import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
 import { toWaitsJson, WAIT_REASONS } from '../../detect/definitions/alerts/waits.ts'
 import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
-import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {
   booleanSchema,
   createArraySchema,

@@ -10,6 +10,7 @@ import type {
   CheckVerdict,
   ListedRows,
 } from '../../detect/check-engine/types.ts'
+import { CHECK_VERDICTS } from '../../detect/check-engine/types.ts'
 import { type Block, type BlockContent, formatBlocks, joinSections, type TableBlock } from '../core/blocks.ts'
 import type { QueryContent, QueryHandler, QueryParams, StreamedContent } from '../core/handler.ts'
 import {
@@ -47,7 +48,6 @@ export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   failed: EXIT_STATUS.negative,
   unknown: EXIT_STATUS.indeterminate,
 }
-export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
 export const verdictSchema = createEnumSchema(...CHECK_VERDICTS)
 export const TEST_COUNT_SCHEMAS = { judged: numberSchema, failed: numberSchema, unknown: numberSchema }
 export const VERDICT_COLUMNS = defineColumns({

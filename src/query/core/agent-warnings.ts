@@ -8,9 +8,9 @@ import {
   isPolled,
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
-import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
+import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
 import type { ApprovalRequest } from '../definitions/nodes.ts'
-import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
+import type { AgentRecord, PendingAgent, StoreHealth } from '../definitions/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */

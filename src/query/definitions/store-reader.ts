@@ -2,12 +2,11 @@ import type { UnseenSubjects } from '../../agent/definitions/missing-tools.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../../base/messages/quota-reasons.ts'
 import type { ChangeLoss, ReportedLoss } from '../../base/protocol/lost-changes.ts'
 import type { Alert, AlertingStatus } from '../../detect/definitions/alerts/alert.ts'
+import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
 import type { BaselineRows } from '../../detect/definitions/baseline.ts'
 import type { DeliveryRecord } from '../../notifier/definitions/notifications.ts'
 import type { Silence } from '../../notifier/definitions/silence.ts'
 import type { PollStatus } from '../../poller/definitions/poll-status.ts'
-import type { PendingAgent } from '../../settings/enrollment/schema.ts'
-import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 
 /** The stored state of one agent. Times are in epoch milliseconds. */
@@ -214,3 +213,15 @@ export const NOT_COLLECTED_YET = 'not collected yet since the agent started'
 /** An agent's first heartbeats list every table, so they have room only for the start of that reason. */
 export const isNotCollectedYet = (why: string): boolean =>
   why === NOT_COLLECTED_YET || (/.\.{3}$/.test(why) && NOT_COLLECTED_YET.startsWith(why.slice(0, -3)))
+
+/** An agent that awaits approval to use a hostname. Times are in epoch ms by the master's clock. */
+export interface PendingAgent {
+  readonly hostname: string
+  readonly since: number
+  /** The time of its last attempt. It retries every 10 s. */
+  readonly asked: number
+  /** The SHA-1 of its secret. */
+  readonly digest: string
+  /** Its self-reported address, if it sent one. */
+  readonly address?: string
+}

@@ -4,8 +4,8 @@ import type {
   AlertState,
   ContinuousCheckResult,
 } from '../../detect/definitions/alerts/alert.ts'
+import type { ValidationResult } from '../../detect/definitions/alerts/validation-result.ts'
 import type { Severity } from '../../notifier/definitions/notifications.ts'
-import type { ValidationResult } from '../../settings/validations/schema.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 /** The item is undefined if nothing evaluates alerts. */

@@ -3,7 +3,7 @@ import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatLabels } from '../../base/text/net/labels.ts'
 import { evaluateDevice, evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { Device } from '../../settings/devices/schema.ts'
-import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
+import { PENDING_AGENT_TTL_MS } from '../../settings/enrollment/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import type { FieldValue } from '../../tables/core/table.ts'
 import { inventoryBriefTable, osTable } from '../../tables/host/inventory.ts'
@@ -25,6 +25,7 @@ import { builtinQueries } from '../definitions/specs.ts'
 import type {
   AgentRecord,
   MissingRowsCallback,
+  PendingAgent,
   StoreHealth,
   StoreReader,
 } from '../definitions/store-reader.ts'

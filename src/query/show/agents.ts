@@ -8,7 +8,7 @@ import {
 } from '../../network/state/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { DEVICE_STATES } from '../../poller/definitions/device-state.ts'
-import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../settings/enrollment/schema.ts'
+import { PENDING_AGENT_TTL_MS } from '../../settings/enrollment/schema.ts'
 import { ntpTable } from '../../tables/host/ntp.ts'
 import { servicesTable } from '../../tables/host/services.ts'
 import { findTable, getTableTitle } from '../../tables/index.ts'
@@ -42,7 +42,7 @@ import {
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import type { PolledDevice } from '../definitions/nodes.ts'
 import { builtinQueries } from '../definitions/specs.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
+import type { AgentRecord, PendingAgent, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
 
 const TABLES = [ntpTable.name, servicesTable.name]
 const TIME_SERVICES: readonly unknown[] = ['chrony', 'chronyd', 'ntp', 'ntpd', 'ntpsec', 'systemd-timesyncd']

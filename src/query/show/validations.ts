@@ -2,9 +2,10 @@ import { type QueryWarning, queryWarnings } from '../../base/messages/query-warn
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { compileGlob } from '../../base/text/parse/glob.ts'
+import { CHECK_VERDICTS } from '../../detect/check-engine/types.ts'
+import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { RowTransition } from '../../history/read/change-scan.ts'
-import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -14,7 +15,6 @@ import {
   scanHistoryRange,
   toRangeMessageDetails,
 } from '../changes/history-range-scan.ts'
-import { CHECK_VERDICTS } from '../checks/handler.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
@@ -9,7 +10,6 @@ import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
   namedRecordSchema,
-  SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
 import { apiTokenRoutes } from './routes.ts'
 import { DEFAULT_TOKEN_SCOPES, SCOPES_WITH_HISTORY, TOKEN_SCOPES, type TokenScope } from './scopes.ts'

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { containsPrivateKey, isAgeRecipient } from '../../base/text/parse/age-keys.ts'
@@ -8,7 +9,6 @@ import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
   namedRecordSchema,
-  SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
 import { backupRecipientRoutes } from './routes.ts'
 

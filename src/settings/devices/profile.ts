@@ -1,7 +1,8 @@
 /** A hardware profile: where a make keeps what the standard MIBs lack. */
 
 import * as z from 'zod'
-import { namedRecordSchema, SETTING_NAME_PATTERN } from '../framework/named-setting.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
+import { namedRecordSchema } from '../framework/named-setting.ts'
 
 export const MAX_PROFILES = 100
 const MAX_SOURCES = 30

@@ -7,18 +7,6 @@ export interface EnrollmentToken extends NamedSettingRecord {
   readonly until?: number | undefined
 }
 
-/** An agent that awaits approval to use a hostname. Times are in epoch ms by the master's clock. */
-export interface PendingAgent {
-  readonly hostname: string
-  readonly since: number
-  /** The time of its last attempt. It retries every 10 s. */
-  readonly asked: number
-  /** The SHA-1 of its secret. */
-  readonly digest: string
-  /** Its self-reported address, if it sent one. */
-  readonly address?: string
-}
-
 /** A pending agent is hidden after this long without an attempt, and may be evicted (lua/admission.lua). */
 export const PENDING_AGENT_TTL_MS = 600_000
 export const MAX_PENDING_AGENTS = 1000

@@ -1,10 +1,8 @@
 import { z } from 'zod'
 import type { CommandResult } from '../../base/messages/command-results.ts'
 import type { ErrorValue } from '../../base/messages/errors.ts'
-import { safeTextSchema } from '../../base/messages/schemas.ts'
+import { SETTING_NAME_PATTERN, safeTextSchema } from '../../base/messages/schemas.ts'
 import type { RecordRoutes } from './routes.ts'
-
-export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
 
 /** The fields that every record of a named setting has. */
 export interface NamedSettingRecord {

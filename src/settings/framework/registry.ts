@@ -1,4 +1,3 @@
-import { changeSetting } from '../../detect/definitions/change-gate/storage.ts'
 import { storedSettings } from '../generated/stored-settings.ts'
 import { type ConfigurationEdit, toRecordWrite } from './configuration-edit.ts'
 import type {
@@ -9,7 +8,7 @@ import type {
 } from './named-setting.ts'
 
 /** Everything that is stored as named records, including what has routes of its own. */
-export const STORED_SETTINGS: readonly SettingStorage[] = [...storedSettings, changeSetting]
+export const STORED_SETTINGS: readonly SettingStorage[] = storedSettings
 
 /** The settings that `netq show|del <noun>` lists and deletes. */
 export const LISTED_SETTINGS: readonly NamedSettingView[] = STORED_SETTINGS.filter(

@@ -7,6 +7,7 @@ import { validationSetting } from '../validations/schema.ts'
 import { siteSetting } from '../sites/schema.ts'
 import { thresholdSetting } from '../thresholds/schema.ts'
 import { ssoSetting } from '../sso/schema.ts'
+import { changeSetting } from '../changes/schema.ts'
 
 export const storedSettings = [
   apiTokenSetting,
@@ -17,4 +18,5 @@ export const storedSettings = [
   siteSetting,
   thresholdSetting,
   ssoSetting,
+  changeSetting,
 ]

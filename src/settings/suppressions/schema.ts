@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { compileAddressGlob } from '../../base/text/net/typed-address.ts'
@@ -12,7 +13,6 @@ import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
   namedRecordSchema,
-  SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
 import { suppressionRoutes } from './routes.ts'
 

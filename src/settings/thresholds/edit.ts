@@ -1,10 +1,11 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import type { RouteInput } from '../../base/protocol/route.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { isNodePattern } from '../../base/text/net/node-selector.ts'
 import { approximateRegex } from '../../base/text/parse/glob-suggestions.ts'
 import { validateField, withField } from '../framework/field-errors.ts'
-import { type NamedSettingRecord, SETTING_NAME_PATTERN } from '../framework/named-setting.ts'
+import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import {
   explainUnsupportedEvent,
   findThresholdEvent,

@@ -1,51 +1,24 @@
 import { z } from 'zod'
 import { commandResults } from '../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import type { ValidationSchedule } from '../../detect/definitions/alerts/validation-result.ts'
 import { checkNames } from '../../query/definitions/check-specs.ts'
 import { withField } from '../framework/field-errors.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,
   namedRecordSchema,
-  SETTING_NAME_PATTERN,
 } from '../framework/named-setting.ts'
 import { validationRoutes } from './routes.ts'
 import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** A check that the master runs on a schedule. */
-export interface ScheduledValidation extends NamedSettingRecord {
-  /** The name of the check, such as `bgp`, or TRACE_CHECK. */
-  readonly check: string
-  /** The interval in milliseconds. */
-  readonly every: number
+export interface ScheduledValidation extends NamedSettingRecord, ValidationSchedule {
   /** Additional arguments for the check, such as `include` and `tests`. */
   readonly args: Readonly<Record<string, string | true>>
-}
-
-/** The result of one run of a validation. */
-export interface ValidationResult extends Pick<ScheduledValidation, 'check' | 'every'> {
-  readonly verdict: 'passed' | 'failed' | 'unknown'
-  /** The time of the run, in epoch milliseconds by the master's clock. */
-  readonly at: number
-  /** The number of items checked, such as sessions, and how many of them failed or were unknown. */
-  readonly judged: number
-  readonly failed: number
-  readonly unknown: number
-  /** A description of the first failed or unknown item. */
-  readonly what?: string
-  /** The command that shows the details, if it is not `netq check <check>`. */
-  readonly command?: string
-  /** The start of the current failure, in epoch milliseconds. */
-  readonly since?: number
-  /** True if the result produces no events. */
-  readonly quiet?: true
-}
-
-/** A scheduled validation with its latest result, which is absent until it has run. */
-export interface ValidationStatus extends Pick<ScheduledValidation, 'name' | 'check' | 'every'> {
-  readonly result?: ValidationResult
 }
 
 /** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */

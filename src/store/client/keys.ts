@@ -86,3 +86,6 @@ export function buildStoreKeys(prefix: string) {
 /** Identifies a store without revealing its secret key prefix. It changes when a server joins a cluster. */
 export const computeStoreIdDigest = ({ log }: { readonly log: string }): string =>
   createHash('sha256').update(log).digest('hex').slice(0, 16)
+
+/** Returns the field of the `observed` hash that holds a row about the whole cluster. */
+export const formatClusterField = (key: string): string => `cluster\tcluster\t${key}`

@@ -8,15 +8,13 @@ import {
   withAcknowledgment,
 } from '../../detect/definitions/alerts/alert.ts'
 import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
+import { formatClusterField } from '../client/keys.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanControlHash } from '../migrations/read.ts'
 import { readScalarSetting } from '../settings/scalar.ts'
 
 /** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
 const SCAN_COUNT = 10_000
-
-/** Returns the field of the `observed` hash that holds a row about the whole cluster. */
-export const formatClusterField = (key: string): string => `cluster\tcluster\t${key}`
 
 /** Extracts the alerts, oldest first, from the fields of the `observed` hash. */
 export function parseStoredAlerts(observed: Readonly<Record<string, string>>): StoredAlert[] {

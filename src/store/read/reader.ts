@@ -6,6 +6,7 @@ import { parseReportedLosses } from '../../base/protocol/lost-changes.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import { isDefaultHostname } from '../../base/text/net/hostname.ts'
+import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../detect/definitions/baseline.ts'
 import type { DeliveryRecord } from '../../notifier/definitions/notifications.ts'
 import { listSilenceEntries, type Silence, toSilence } from '../../notifier/definitions/silence.ts'
@@ -16,15 +17,14 @@ import type {
   AlertOverview,
   CollectionFailure,
   MissingRowsCallback,
+  PendingAgent,
   RowPage,
   ScanOptions,
   StoreHealth,
   StoreReader,
 } from '../../query/definitions/store-reader.ts'
 import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
-import type { PendingAgent } from '../../settings/enrollment/schema.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
-import type { ValidationStatus } from '../../settings/validations/schema.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'

@@ -1,3 +1,4 @@
+import type { ValidationResult, ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
 import { VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
@@ -7,15 +8,10 @@ import type { IntentRule } from '../../settings/intent/schema.ts'
 import { withDefaultRules } from '../../settings/thresholds/defaults.ts'
 import { type ThresholdRule, thresholdSetting } from '../../settings/thresholds/schema.ts'
 import { TRACE_CHECK, toTraceRules } from '../../settings/validations/saved-trace.ts'
-import {
-  type ValidationResult,
-  type ValidationStatus,
-  validationSetting,
-  withBuiltinValidations,
-} from '../../settings/validations/schema.ts'
+import { validationSetting, withBuiltinValidations } from '../../settings/validations/schema.ts'
+import { formatClusterField } from '../client/keys.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readControlField, readControlHash } from '../migrations/read.ts'
-import { formatClusterField } from '../read/alerts.ts'
 import { readScalarSetting } from './scalar.ts'
 
 /** Reads all stored records of a named setting, in the setting's order. */

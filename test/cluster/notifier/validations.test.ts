@@ -2,11 +2,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import {
-  type ScheduledValidation,
-  type ValidationResult,
-  withBuiltinValidations,
-} from '../../../src/settings/validations/schema.ts'
+import type { ValidationResult } from '../../../src/detect/definitions/alerts/validation-result.ts'
+import { type ScheduledValidation, withBuiltinValidations } from '../../../src/settings/validations/schema.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'

@@ -1,6 +1,7 @@
 import { serverStatuses } from '../../../src/base/messages/server-status.ts'
 import type { ClusterView, QueryRequest } from '../../../src/base/protocol/local-api.ts'
 import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
+import type { ValidationStatus } from '../../../src/detect/definitions/alerts/validation-result.ts'
 import type { BaselineRows } from '../../../src/detect/definitions/baseline.ts'
 import type { PollStatus } from '../../../src/poller/definitions/poll-status.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
@@ -10,18 +11,17 @@ import type {
   AgentReportedInfo,
   AlertOverview,
   MissingRowsCallback,
+  PendingAgent,
   RowPage,
   ScanOptions,
   StoreHealth,
   StoreReader,
 } from '../../../src/query/definitions/store-reader.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
-import type { PendingAgent } from '../../../src/settings/enrollment/schema.ts'
 import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'
 import type { CheckSuppression } from '../../../src/settings/suppressions/schema.ts'
 import { withDefaultRules } from '../../../src/settings/thresholds/defaults.ts'
 import { findThresholdEvent } from '../../../src/settings/thresholds/events.ts'
-import type { ValidationStatus } from '../../../src/settings/validations/schema.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'

@@ -4,6 +4,7 @@ import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { createNodeMatcher } from '../../../base/text/net/node-selector.ts'
 import { openLocalStore, writeSetting } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
+import { changeSetting } from '../../../settings/changes/schema.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import { snapshotSetting } from '../../../settings/snapshots/schema.ts'
 import { readNamedRecord, readNamedRecords } from '../../../store/settings/read.ts'
@@ -13,7 +14,6 @@ import {
   createChangeRefusal,
   parseChangeRequest,
 } from '../../definitions/change-gate/requests.ts'
-import { changeSetting } from '../../definitions/change-gate/storage.ts'
 import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, removeChange } from './records.ts'
 
 /** Records the start of a change, and opens its window. A repeated request keeps the first start. */

@@ -12,6 +12,7 @@ import { writeSetting } from '../../../cluster/api/core/forward-to-master.ts'
 import { readAgents } from '../../../cluster/api/core/host-patterns.ts'
 import { runQueryRoute } from '../../../query/definitions/routes.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../../query/definitions/specs.ts'
+import { changeSetting } from '../../../settings/changes/schema.ts'
 import { buildReplaceEdit } from '../../../settings/framework/registry.ts'
 import { type ChangeJson, type PlannedChange, toChangeJson } from '../../definitions/change-gate/change.ts'
 import {
@@ -25,7 +26,6 @@ import {
   parseChangeRequest,
   type SettlingReply,
 } from '../../definitions/change-gate/requests.ts'
-import { changeSetting } from '../../definitions/change-gate/storage.ts'
 import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, requireChange } from './records.ts'
 
 /** Clients wait for 60 s, which must also allow for the last evaluation. */

@@ -7,11 +7,11 @@ import {
   openLocalStore,
   writeSetting,
 } from '../../../cluster/api/core/forward-to-master.ts'
+import { changeSetting } from '../../../settings/changes/schema.ts'
 import { buildDeleteEdit } from '../../../settings/framework/registry.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import type { PlannedChange } from '../../definitions/change-gate/change.ts'
-import { changeSetting } from '../../definitions/change-gate/storage.ts'
 
 const HEARTBEAT_POLL_MS = 50
 

@@ -1,9 +1,9 @@
 import type { Labels } from '../../../base/text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../../../notifier/definitions/notifications.ts'
-import type { ValidationResult } from '../../../settings/validations/schema.ts'
 import type { LostTraffic } from './alert-losses.ts'
 import type { AlertCondition } from './condition.ts'
 import type { AlertHeadline } from './headline.ts'
+import type { ValidationResult } from './validation-result.ts'
 import type { StoredWait } from './waits.ts'
 
 /*

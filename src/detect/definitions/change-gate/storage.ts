@@ -1,7 +1,5 @@
 import { z } from 'zod'
 import { counterSchema, safeTextSchema, textListSchema } from '../../../base/messages/schemas.ts'
-import { namedRecordSchema, type SettingStorage } from '../../../settings/framework/named-setting.ts'
-import type { PlannedChange } from './change.ts'
 import { FINDING_STATUSES, GATE_VERDICTS, type GateReport, SECTION_NAMES } from './report.ts'
 
 const section = z.enum(SECTION_NAMES)
@@ -37,21 +35,3 @@ export const gateReportSchema: z.ZodType<GateReport> = z.object({
     .max(1000),
   unmatched: textListSchema,
 })
-
-export const changeSetting: SettingStorage<PlannedChange> = {
-  noun: 'change',
-  showCommand: 'netq change list',
-  key: 'planned-changes',
-  restore: 'adopt',
-  schema: namedRecordSchema.extend({
-    time: z.number(),
-    nodes: safeTextSchema.optional(),
-    hasSilence: z.boolean(),
-    comment: safeTextSchema.optional(),
-    expect: textListSchema,
-    ignore: textListSchema,
-    report: gateReportSchema.optional(),
-  }),
-  maxRecords: 200,
-  compare: (a, b) => b.time - a.time,
-}

@@ -10,7 +10,6 @@ import { formatAge } from '../../../base/text/format/duration.ts'
 import { formatWriteGap } from '../../../base/text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../../base/text/parse/time.ts'
-import type { ValidationResult, ValidationStatus } from '../../../settings/validations/schema.ts'
 import {
   createEventBuilder,
   type EventBuilder,
@@ -19,6 +18,7 @@ import {
 } from '../../../tables/core/event-builder.ts'
 import type { EventDraft, EventKind, Row, TableChange } from '../../../tables/core/table.ts'
 import { cableBalanceTable } from '../../../tables/link/cable-balance.ts'
+import type { ValidationResult, ValidationStatus } from '../alerts/validation-result.ts'
 import { BASELINE_SERIES } from '../baseline.ts'
 import {
   AUDIT_FAILURE_KEY,

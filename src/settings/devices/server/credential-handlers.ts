@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../../base/messages/schemas.ts'
 import { formatAge } from '../../../base/text/format/duration.ts'
 import { formatShortList } from '../../../base/text/format/short-list.ts'
 import { formatTable } from '../../../base/text/format/table.ts'
@@ -13,7 +14,6 @@ import {
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
-import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
 import { editSection } from '../../framework/server/edit-loop.ts'
 import {
   buildNamedRecord,

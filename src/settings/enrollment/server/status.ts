@@ -10,11 +10,12 @@ import {
   type SettingView,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { POLLED_OWNER } from '../../../poller/definitions/poll-status.ts'
+import type { PendingAgent } from '../../../query/definitions/store-reader.ts'
 import { readUnacceptedHosts } from '../../../store/read/acceptance.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS } from '../modes.ts'
-import { MAX_PENDING_AGENTS, PENDING_AGENT_TTL_MS, type PendingAgent } from '../schema.ts'
+import { MAX_PENDING_AGENTS, PENDING_AGENT_TTL_MS } from '../schema.ts'
 
 const SHA1_HEX_LENGTH = 40
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { findPlaceholderType } from '../../../base/grammar/placeholder-types.ts'
-import { SETTING_NAME_PATTERN } from '../named-setting.ts'
+import { SETTING_NAME_PATTERN } from '../../../base/messages/schemas.ts'
 import { refuse } from './section.ts'
 
 export const objectNameSchema = z

@@ -13,9 +13,9 @@ import {
   replyWithCommandResults,
 } from '../../../cluster/api/core/forward-to-master.ts'
 import { checkHostPatterns } from '../../../cluster/api/core/host-patterns.ts'
-import { changeSetting } from '../../../detect/definitions/change-gate/storage.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, hashApiToken } from '../../../store/settings/tokens.ts'
+import { changeSetting } from '../../changes/schema.ts'
 import type { NamedSettingRecord, NamedSettingView } from '../named-setting.ts'
 import { LISTED_SETTINGS, NAMED_SETTINGS } from '../registry.ts'
 import { editSection } from './edit-loop.ts'

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { findProbeProblem } from '../../../agent/definitions/probe-assignment.ts'
 import {
   ConfigError,
   createConfigIssue,
@@ -8,10 +7,11 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../base/config/yaml-validation.ts'
+import { SETTING_NAME_PATTERN } from '../../../base/messages/schemas.ts'
 import { normalizeHostname } from '../../../base/text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../../base/text/net/node-selector.ts'
 import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../base/text/net/typed-address.ts'
-import { SETTING_NAME_PATTERN } from '../../framework/named-setting.ts'
+import { findProbeProblem } from '../probed-rules.ts'
 import {
   INTENT_PROTOCOLS,
   INTENT_RULE_KINDS,

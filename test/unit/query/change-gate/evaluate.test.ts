@@ -5,11 +5,11 @@ import { formatChangeReport } from '../../../../src/detect/definitions/change-ga
 import { findPatternProblem } from '../../../../src/detect/definitions/change-gate/patterns.ts'
 import type { GateReport } from '../../../../src/detect/definitions/change-gate/report.ts'
 import type { EvaluationRequest } from '../../../../src/detect/definitions/change-gate/requests.ts'
-import { changeSetting } from '../../../../src/detect/definitions/change-gate/storage.ts'
 import { toNodeList } from '../../../../src/detect/definitions/outages/node-list.ts'
 import type { OutageState } from '../../../../src/detect/definitions/outages/outage.ts'
 import { PLACEHOLDER_AGENT_STATUS } from '../../../../src/history/ingest/agent-status-recorder.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../../../src/query/definitions/specs.ts'
+import { changeSetting } from '../../../../src/settings/changes/schema.ts'
 import { FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 

@@ -1,10 +1,7 @@
 import { expect, it } from 'vitest'
+import type { ValidationResult } from '../../../../src/detect/definitions/alerts/validation-result.ts'
 import { changeToEvent } from '../../../../src/detect/definitions/events/events.ts'
-import {
-  isValidationDue,
-  type ValidationResult,
-  withBuiltinValidations,
-} from '../../../../src/settings/validations/schema.ts'
+import { isValidationDue, withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
 
 const MINUTE = 60_000
 const custom = {

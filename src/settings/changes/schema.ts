@@ -1,0 +1,23 @@
+import { z } from 'zod'
+import { safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
+import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
+import { gateReportSchema } from '../../detect/definitions/change-gate/storage.ts'
+import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
+
+export const changeSetting: SettingStorage<PlannedChange> = {
+  noun: 'change',
+  showCommand: 'netq change list',
+  key: 'planned-changes',
+  restore: 'adopt',
+  schema: namedRecordSchema.extend({
+    time: z.number(),
+    nodes: safeTextSchema.optional(),
+    hasSilence: z.boolean(),
+    comment: safeTextSchema.optional(),
+    expect: textListSchema,
+    ignore: textListSchema,
+    report: gateReportSchema.optional(),
+  }),
+  maxRecords: 200,
+  compare: (a, b) => b.time - a.time,
+}
