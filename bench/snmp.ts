@@ -6,7 +6,7 @@ import { V2C_LOGIN, V3_LOGIN } from '../lab/snmp/snmpd-config.ts'
 import { endChild } from '../lab/util/child.ts'
 import type { DeviceSession, PollResult } from '../src/collect/driver.ts'
 import { POLL_INTERVALS_MS } from '../src/poller/definitions/poll-status.ts'
-import { snmpDriver } from '../src/poller/snmp/snmp-driver.ts'
+import { snmpDriver } from '../src/poller/drivers.ts'
 import type { Bench } from './report.ts'
 import { listSwitchObjects, SWITCH_ROWS } from './snmp-switch.ts'
 

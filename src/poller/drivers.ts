@@ -8,6 +8,7 @@ import {
 import type { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { VENDORS } from '../collect/vendors/index.ts'
 import type { Vendor } from '../collect/vendors/vendor.ts'
+import type { SnmpLogin } from '../settings/devices/credential.ts'
 import { isSnmpLogin, type Login } from '../settings/devices/credential.ts'
 import { describeLoginMismatch, getTransport } from '../settings/devices/drivers.ts'
 import type { DeviceEndpoint } from '../settings/devices/schema.ts'
@@ -22,7 +23,14 @@ import type { CommandRunner } from './commands/runner.ts'
 import { CommandSession } from './commands/session.ts'
 import { SshRunner } from './commands/ssh-runner.ts'
 import type { TransportOptions } from './commands/transport.ts'
-import { snmpDriver } from './snmp/snmp-driver.ts'
+import { SnmpClient } from './snmp/client.ts'
+import { SnmpSession } from './snmp/session.ts'
+
+export const snmpDriver = {
+  /** Sends nothing before the first poll. */
+  open: (endpoint: DeviceEndpoint, login: SnmpLogin, getProfiles?: () => ProfileSet): DeviceSession =>
+    new SnmpSession(new SnmpClient(endpoint, login), getProfiles),
+}
 
 interface DeviceAccess {
   readonly endpoint: DeviceEndpoint

@@ -3,7 +3,7 @@ import { queryableTableTitles } from '../../tables/index.ts'
 import { PROBE_STATES } from '../../tables/l3/probe.ts'
 import { LINK_STATES } from '../../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
-import { isKubeServiceName } from '../text/net/kube-service-name.ts'
+import { isKubeServiceName } from '../text/net/hostname.ts'
 import { LABEL_KEY_PATTERN, LABEL_KEY_RULE, LABEL_VALUE_RULE, parseLabel } from '../text/net/labels.ts'
 import { findSelectorProblem, isNodePattern, splitLinkSelector } from '../text/net/node-selector.ts'
 import {

@@ -1,6 +1,6 @@
 import { engineConflictSchema, formatEngineConflict } from '../../cluster/definitions/engine.ts'
 import { deviceSteps } from '../../settings/devices/progress-steps.ts'
-import { siteSteps } from '../../settings/sites/progress-steps.ts'
+import { siteSteps } from '../../settings/sites/messages.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../text/format/plurals-and-periods.ts'
 import { joinWithAnd } from '../text/format/short-list.ts'

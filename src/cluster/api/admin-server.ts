@@ -1,23 +1,49 @@
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
-import { registerAccessRoutes } from '../../access/api/access-routes.ts'
 import { registerSecurityReportRoute } from '../../access/api/report.ts'
+import { decommissionRoute } from '../../access/definitions/routes.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../base/http/fastify-options.ts'
 import { requireDeclarations } from '../../base/http/serve-route.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../base/http/unexpected-error.ts'
 import { errorToOperatorProblem, problemToExitStatus } from '../../base/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../base/messages/problem.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import type { InstallPaths } from '../../base/platform/paths.ts'
 import { EXIT_STATUS_HEADER } from '../../base/protocol/local-api.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
+import { acceptAgentRoute } from '../../settings/enrollment/routes.ts'
+import { acceptAgents, parseAcceptRequest } from '../../settings/enrollment/server/accept-agents.ts'
 import type { BackupRouteDeps } from './commands/backup-routes.ts'
 import { registerBackupRoutes } from './commands/backup-routes.ts'
+import { decommissionHosts } from './commands/decommission.ts'
 import { refuseContactDuringDrill } from './commands/drill.ts'
 import type { MembershipDeps } from './commands/membership-routes.ts'
 import { registerMembershipRoutes } from './commands/membership-routes.ts'
 import { registerRelayRoutes } from './commands/relay-routes.ts'
-import { registerClusterViewRoutes } from './status/cluster-view.ts'
+import type { AdminCommandDeps } from './core/deps.ts'
+import { isConfirmed, serveCommand } from './core/stream-steps.ts'
+import { fetchClusterView, registerClusterViewRoutes } from './status/cluster-view.ts'
 import type { StatusRouteDeps } from './status/status-routes.ts'
 import { registerStatusRoutes } from './status/status-routes.ts'
+
+/** Registers the commands that admit and remove hosts. */
+function registerAccessRoutes(
+  server: FastifyInstance,
+  deps: AdminCommandDeps & { readonly paths: InstallPaths; readonly log: Logger },
+): void {
+  const { log } = deps
+  serveCommand(server, log, acceptAgentRoute, (request) => {
+    const approval = parseAcceptRequest(request.input, isConfirmed(request))
+    const view = () => fetchClusterView(deps)
+    return (emit) => acceptAgents({ ...deps, view }, approval, emit)
+  })
+  serveCommand(
+    server,
+    log,
+    decommissionRoute,
+    (request) => (emit) => decommissionHosts(deps, { ...request.input, yes: isConfirmed(request) }, emit),
+  )
+}
 
 export type AdminApiDeps = MembershipDeps & BackupRouteDeps & StatusRouteDeps
 

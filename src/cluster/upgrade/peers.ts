@@ -13,7 +13,9 @@ import type { InstallPaths } from '../../base/platform/paths.ts'
 import { MIN_PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../store/client/constants.ts'
-import { earlierReportRoute } from './routes.ts'
+
+/** Where every earlier release serves its report. The current declaration would bring zod into the bundle. */
+const earlierReportRoute = { port: 9001, path: '/v1/report', senderHeader: 'netq-sender' }
 
 const MAX_REPORT_BYTES = 2 ** 20
 /** A peer that is silent for this long counts as stopped. */

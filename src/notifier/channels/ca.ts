@@ -1,4 +1,4 @@
-import { parseCertificates } from '../../base/text/net/certificates.ts'
+import { parseCertificates } from '../../base/text/net/credential-formats.ts'
 import { toSingleLine } from './format.ts'
 
 /** Returns e.g. `CN=Example CA (expires 2030-01-01)`. */

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { isKubeServiceName } from '../../base/text/net/hostname.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
-import { isKubeServiceName } from '../../base/text/net/kube-service-name.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'

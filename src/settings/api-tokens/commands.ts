@@ -1,7 +1,7 @@
 import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { NAME_HELP } from '../framework/cli/value-help.ts'
-import { apiTokenRoutes } from './routes.ts'
+import { apiTokenRoutes } from '../record-routes.ts'
 import { TOKEN_SCOPES } from './scopes.ts'
 
 export const apiTokenCommands: AdminCommandSpecs = {

@@ -11,7 +11,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
-import { apiTokenRoutes } from './routes.ts'
+import { apiTokenRoutes } from '../record-routes.ts'
 import { DEFAULT_TOKEN_SCOPES, SCOPES_WITH_HISTORY, TOKEN_SCOPES, type TokenScope } from './scopes.ts'
 
 /** The stored metadata of an API token. The token itself is never stored. */

@@ -1,8 +1,8 @@
 /** The configuration file does not have this setting, because an API token may apply a file. */
 
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { parseCertificates } from '../../base/text/net/certificates.ts'
-import { isUnicastAddress } from '../../base/text/net/unicast.ts'
+import { parseCertificates } from '../../base/text/net/credential-formats.ts'
+import { isUnicastAddress } from '../../base/text/net/ip.ts'
 import { type RecordWrite, toRecordWrite } from '../framework/configuration-edit.ts'
 import type { EditContext } from '../framework/server/section.ts'
 import { type AuditSyslog, auditSyslogSchema } from './schema.ts'

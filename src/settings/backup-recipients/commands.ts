@@ -1,6 +1,6 @@
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { NAME_HELP } from '../framework/cli/value-help.ts'
-import { backupRecipientRoutes } from './routes.ts'
+import { backupRecipientRoutes } from '../record-routes.ts'
 
 export const backupRecipientCommands: AdminCommandSpecs = {
   'add backup-recipient <name> key <public-key>': {

@@ -10,7 +10,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
-import { backupRecipientRoutes } from './routes.ts'
+import { backupRecipientRoutes } from '../record-routes.ts'
 
 /** A public key to which the servers encrypt their backups. Without any, backups are not encrypted. */
 interface BackupRecipient extends NamedSettingRecord {

@@ -2,8 +2,8 @@
 
 import type { z } from 'zod'
 import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
-import { parseCertificates } from '../../base/text/net/certificates.ts'
-import { isHttpUrl } from '../../base/text/net/http-url.ts'
+import { parseCertificates } from '../../base/text/net/credential-formats.ts'
+import { isHttpUrl } from '../../base/text/net/endpoint.ts'
 import { parseProxyUrl } from '../../base/text/net/proxy-url.ts'
 import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import type { z } from 'zod'
 import { formatEndpoint, stripBrackets } from '../../base/text/net/endpoint.ts'
-import { isUnicastAddress } from '../../base/text/net/unicast.ts'
+import { isUnicastAddress } from '../../base/text/net/ip.ts'
 
 /** A remote syslog server, parsed from a setting such as `syslog_server: tcp://10.0.0.9:514`. */
 export interface SyslogServer {

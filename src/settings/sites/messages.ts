@@ -1,4 +1,4 @@
-import { defineMessage, withHttpStatus } from '../../base/messages/catalog.ts'
+import { defineMessage, fixedMessage, withHttpStatus } from '../../base/messages/catalog.ts'
 import { safeNameSchema, safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
 import {
   defineDuplicateName,
@@ -43,5 +43,16 @@ export const siteResults = {
     nameFacts,
     (f) =>
       `Deleted site ${f.name}. If it had an API token, that stays valid until you delete it at that site.`,
+  ),
+}
+
+/** The question of `netq add|set site`. These are part of `progressSteps`. */
+export const siteSteps = {
+  'site-server-presents': defineMessage(
+    { server: safeNameSchema, fingerprint: safeTextSchema },
+    (f) => `${f.server} presents the fingerprint ${f.fingerprint}`,
+  ),
+  'site-unconfirmed': fixedMessage(
+    'netq sends the token only after you confirm each fingerprint. A script can give `fingerprint`. To compare them, run at that site: netq config ts show server <ip>',
   ),
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ipSchema } from '../../base/messages/schemas.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
-import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
+import { API_TOKEN_PATTERN } from '../../base/text/net/credential-formats.ts'
 import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../base/text/net/fingerprint.ts'
 import {
   type NamedSettingRecord,

@@ -1,6 +1,6 @@
 import { parseTime } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
-import { snapshotRoutes } from './routes.ts'
+import { snapshotRoutes } from '../record-routes.ts'
 
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
 

@@ -8,7 +8,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
-import { snapshotRoutes } from './routes.ts'
+import { snapshotRoutes } from '../record-routes.ts'
 
 /** A point in time that an operator has named. */
 export interface NamedSnapshot extends NamedSettingRecord {

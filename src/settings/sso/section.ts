@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { checkProvider } from '../../access/auth/sso/provider.ts'
 import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { parseCertificates } from '../../base/text/net/certificates.ts'
+import { parseCertificates } from '../../base/text/net/credential-formats.ts'
 import { decryptRecord } from '../../store/secrets/records.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
 import { hasLostSecret } from '../framework/lost-secret.ts'

@@ -2,7 +2,7 @@ import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
-import { suppressionRoutes } from './routes.ts'
+import { suppressionRoutes } from '../record-routes.ts'
 
 export const suppressionCommands: AdminCommandSpecs = {
   'add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':

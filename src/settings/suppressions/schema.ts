@@ -14,7 +14,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
-import { suppressionRoutes } from './routes.ts'
+import { suppressionRoutes } from '../record-routes.ts'
 
 /** A rule that makes a check ignore matching failures. */
 export interface CheckSuppression extends NamedSettingRecord {

@@ -2,7 +2,7 @@ import { parseDuration } from '../../base/text/parse/time.ts'
 import type { AdminCommandSpecs } from '../../cli/core/command.ts'
 import { toWireCheckName } from '../../query/definitions/check-specs.ts'
 import { CHECK_HELP, NAME_HELP } from '../framework/cli/value-help.ts'
-import { validationRoutes } from './routes.ts'
+import { validationRoutes } from '../record-routes.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** The commands that schedule checks and traces. */

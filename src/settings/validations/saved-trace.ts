@@ -1,5 +1,5 @@
+import { isKubeServiceName } from '../../base/text/net/hostname.ts'
 import { normalizeIp } from '../../base/text/net/ip.ts'
-import { isKubeServiceName } from '../../base/text/net/kube-service-name.ts'
 import { builtinQueries } from '../../query/definitions/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'

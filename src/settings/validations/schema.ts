@@ -12,7 +12,7 @@ import {
   type NamedSettingRecord,
   namedRecordSchema,
 } from '../framework/named-setting.ts'
-import { validationRoutes } from './routes.ts'
+import { validationRoutes } from '../record-routes.ts'
 import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** A check that the master runs on a schedule. */

@@ -9,7 +9,7 @@ import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { errorMessage } from '../../../src/base/platform/log.ts'
 import type { TableReading } from '../../../src/collect/driver.ts'
 import { linuxTables } from '../../../src/collect/linux/index.ts'
-import { snmpDriver } from '../../../src/poller/snmp/snmp-driver.ts'
+import { snmpDriver } from '../../../src/poller/drivers.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { createRowSink, recordingLog } from '../../support/agent/helpers.ts'
 

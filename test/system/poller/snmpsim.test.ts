@@ -2,7 +2,7 @@ import { chmodSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
 import { startSnmpsim } from '../../../lab/snmp/snmpsim.ts'
-import { snmpDriver } from '../../../src/poller/snmp/snmp-driver.ts'
+import { snmpDriver } from '../../../src/poller/drivers.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 
 const RECORDS = `1.3.6.1.2.1.1.1.0|4|A small switch

@@ -1,6 +1,5 @@
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
-import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
-import { isKubeServiceName } from '../../../src/base/text/net/kube-service-name.ts'
+import { isKubeServiceName, normalizeHostname } from '../../../src/base/text/net/hostname.ts'
 import {
   clearHostBits,
   explainInvalidIp,

@@ -1,4 +1,4 @@
-import { isKubeServiceName } from '../../../src/base/text/net/kube-service-name.ts'
+import { isKubeServiceName } from '../../../src/base/text/net/hostname.ts'
 import { parseTypedMac } from '../../../src/base/text/net/typed-address.ts'
 import { toRestPath } from '../../../src/query/definitions/routes.ts'
 import {

@@ -18,3 +18,9 @@ export function parseEndpoint(text: string): { readonly host: string; readonly p
   if (host === undefined || port < 1 || port > 65535) return undefined
   return digits === undefined ? { host } : { host, port }
 }
+
+/** Returns true for an http:// or https:// URL without a username or password. */
+export function isHttpUrl(address: string): boolean {
+  const url = URL.parse(address)
+  return url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.password === ''
+}

@@ -35,3 +35,7 @@ export const DEFAULT_HOSTNAMES: readonly string[] = [
 
 /** Default hostnames are not unique: other unnamed nodes may have the same one. */
 export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.includes(name.toLowerCase())
+
+/** True for `namespace/service` and `namespace/service:port name`. Each part is a DNS label. */
+export const isKubeServiceName = (text: string): boolean =>
+  /^[a-z\d-]{1,63}\/[a-z][a-z\d-]{0,62}(:[a-z\d-]{1,63})?$/.test(text)

@@ -1,4 +1,4 @@
-import { isIPv4, isIPv6, SocketAddress } from 'node:net'
+import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net'
 import { stripBrackets } from './endpoint.ts'
 
 /** An IP prefix, or an address as a full-length prefix. `bits` may have host bits set. */
@@ -162,3 +162,12 @@ export function toClientSubnet(address: string): string | undefined {
   const prefix = address.includes(':') ? parsePrefix(`${address.split('%')[0]}/64`) : undefined
   return prefix && `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/64`
 }
+
+/** Unspecified, multicast and broadcast addresses, which do not identify a single server. */
+const NON_UNICAST = new BlockList()
+NON_UNICAST.addSubnet('0.0.0.0', 8)
+NON_UNICAST.addSubnet('224.0.0.0', 3)
+NON_UNICAST.addAddress('::', 'ipv6')
+NON_UNICAST.addSubnet('ff00::', 8, 'ipv6')
+
+export const isUnicastAddress = (ip: string) => !NON_UNICAST.check(ip, isIP(ip) === 6 ? 'ipv6' : 'ipv4')

@@ -1,8 +1,8 @@
 /** Indexes the table `kube-service` by name. Nearly all nodes have the same version of a service. */
 
 import { parseEndpoint } from '../../../base/text/net/endpoint.ts'
+import { isKubeServiceName } from '../../../base/text/net/hostname.ts'
 import { parsePrefix } from '../../../base/text/net/ip.ts'
-import { isKubeServiceName } from '../../../base/text/net/kube-service-name.ts'
 import { type Row, type StoredRow, toListItems } from '../../../tables/core/table.ts'
 import { kubeServiceTable } from '../../../tables/l3/kube-service.ts'
 import { SourceSet } from '../../graph/source-set.ts'

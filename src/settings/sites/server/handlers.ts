@@ -7,7 +7,7 @@ import { type ProgressStep, progressSteps } from '../../../base/messages/progres
 import type { Logger } from '../../../base/platform/log.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../base/protocol/local-api.ts'
 import type { RouteInput } from '../../../base/protocol/route.ts'
-import { API_TOKEN_PATTERN } from '../../../base/text/net/api-token.ts'
+import { API_TOKEN_PATTERN } from '../../../base/text/net/credential-formats.ts'
 import { parseFingerprintPrefix } from '../../../base/text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../base/text/net/ip.ts'
 import { pollCluster } from '../../../cluster/api/core/cluster-poll.ts'

@@ -4,7 +4,7 @@ import { serveRoute } from '../../../base/http/serve-route.ts'
 import { commandResults } from '../../../base/messages/command-results.ts'
 import { formatAge, formatDuration } from '../../../base/text/format/duration.ts'
 import { toPrintable } from '../../../base/text/format/table.ts'
-import { parseCertificates } from '../../../base/text/net/certificates.ts'
+import { parseCertificates } from '../../../base/text/net/credential-formats.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,

@@ -1,1 +1,0 @@
-export const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/
