@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads'
-import { ConfigError } from '../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../base/config/config-error.ts'
 import { ThreadChannel } from '../../base/platform/channel/thread-channel.ts'
 import type { ParseCalls } from '../../settings/framework/server/parse-worker.ts'
 import { runConfigurationTask } from '../../settings/framework/server/tasks.ts'

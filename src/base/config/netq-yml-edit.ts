@@ -2,10 +2,11 @@ import { realpathSync, statSync } from 'node:fs'
 import { replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { ConfigError } from './config-error.ts'
 import { NVIDIA_SERVER_KEYS } from './nvidia-netq-yml.ts'
 import { readUserTextIfExists } from './text-decoding.ts'
 import { YamlEditor } from './yaml/editing.ts'
-import { ConfigError, parseYamlFile } from './yaml-validation.ts'
+import { parseYamlFile } from './yaml-validation.ts'
 
 /** The servers that an agent reports to. An omitted key is reset to its default. */
 export interface AgentServers {

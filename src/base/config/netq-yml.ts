@@ -12,6 +12,7 @@ import {
   MAX_REPORTED_LABEL_BYTES,
 } from '../text/net/labels.ts'
 import { parseDuration } from '../text/parse/time.ts'
+import { ConfigError, type ConfigIssue } from './config-error.ts'
 import { omitNvidiaServer, readNvidiaServers } from './nvidia-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
 import { readUserTextIfExists } from './text-decoding.ts'
@@ -19,8 +20,6 @@ import { findHiddenCharacter } from './typography.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import { listConfigFiles } from './yaml-files.ts'
 import {
-  ConfigError,
-  type ConfigIssue,
   configFileSchema,
   createConfigIssue,
   isNotifierSection,

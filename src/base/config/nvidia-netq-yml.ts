@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { normalizeServerAddress } from '../text/net/ip.ts'
+import type { ConfigIssue } from './config-error.ts'
 import {
-  type ConfigIssue,
   createConfigIssue,
   type ParsedYamlFile,
   strictMappingSchema,

@@ -8,8 +8,6 @@ import { parseYamlSyntax, type YamlSyntax } from './yaml/parser.ts'
 import { mayBeSecret } from './yaml/secret-keys.ts'
 import { YamlValueReader } from './yaml/values.ts'
 
-export { ConfigError, type ConfigIssue, formatIssue } from './config-error.ts'
-
 const NOTIFIER_SECTIONS = [
   'netq-notifier',
   'notifier-integrations',

@@ -4,6 +4,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { readAgentSecret, writeNewAgentSecret } from '../../base/config/agent-secret-file.ts'
+import { ConfigError } from '../../base/config/config-error.ts'
 import { type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../base/config/netq-yml.ts'
 import {
   type AgentServers,
@@ -14,7 +15,6 @@ import {
 import { writeNodeApiToken } from '../../base/config/node-api-token.ts'
 import { validateServerList } from '../../base/config/server-list-validation.ts'
 import { listConfigFiles } from '../../base/config/yaml-files.ts'
-import { ConfigError } from '../../base/config/yaml-validation.ts'
 import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { createSupervisor, type ServiceName } from '../../base/platform/daemon/supervisor.ts'
 import { commitTempFile, replaceFile } from '../../base/platform/files.ts'

@@ -1,9 +1,7 @@
+import { ConfigError, type ConfigIssue, formatIssue } from '../../base/config/config-error.ts'
 import { YamlEditor } from '../../base/config/yaml/editing.ts'
 import {
-  ConfigError,
-  type ConfigIssue,
   createConfigIssue,
-  formatIssue,
   isNotifierSection,
   type NotifierSection,
   type ParsedYamlFile,

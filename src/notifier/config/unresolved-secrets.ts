@@ -1,8 +1,5 @@
-import {
-  type ConfigIssue,
-  createConfigIssue,
-  type ParsedYamlFile,
-} from '../../base/config/yaml-validation.ts'
+import type { ConfigIssue } from '../../base/config/config-error.ts'
+import { createConfigIssue, type ParsedYamlFile } from '../../base/config/yaml-validation.ts'
 import { describeUnresolvedSecret } from '../../base/text/parse/unresolved-secrets.ts'
 import { listSecretKeys } from '../../settings/notifier/channel-types.ts'
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
+import { ConfigError } from '../../base/config/config-error.ts'
 import { readUserTextIfExists } from '../../base/config/text-decoding.ts'
-import { ConfigError } from '../../base/config/yaml-validation.ts'
 import { readServiceAccount } from '../../base/platform/accounts.ts'
 import { readBytesIfExists, readFileIfExists, replaceFile } from '../../base/platform/files.ts'
 import {

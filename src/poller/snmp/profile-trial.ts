@@ -1,7 +1,8 @@
 /** The parts of `netq test profile` that need no server. */
 
 import * as z from 'zod'
-import { ConfigError, parseYamlFile, toConfigIssues } from '../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../base/config/config-error.ts'
+import { parseYamlFile, toConfigIssues } from '../../base/config/yaml-validation.ts'
 import { testProfiles } from '../../collect/snmp/profiles/report.ts'
 import { parseSavedWalk, SavedWalkReader } from '../../collect/snmp/saved-walk.ts'
 import { SYSTEM_SCALARS } from '../../collect/snmp/system.ts'

@@ -1,5 +1,5 @@
+import { ConfigError, type ConfigIssue, formatIssue } from '../../base/config/config-error.ts'
 import { normalizeLineEnds } from '../../base/config/text-decoding.ts'
-import { ConfigError, type ConfigIssue, formatIssue } from '../../base/config/yaml-validation.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { parseDotLinks } from './formats/dot.ts'
 import { parseJsonLinks } from './formats/json.ts'

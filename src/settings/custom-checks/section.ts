@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { ConfigError } from '../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../base/config/config-error.ts'
 import { serveRoute } from '../../base/http/serve-route.ts'
 import type { Logger } from '../../base/platform/log.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'

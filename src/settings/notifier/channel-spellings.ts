@@ -1,10 +1,7 @@
 /** Rewrites the command line's spellings of channel settings to those that every release reads. */
 
-import {
-  type ConfigIssue,
-  createConfigIssue,
-  type ParsedYamlFile,
-} from '../../base/config/yaml-validation.ts'
+import type { ConfigIssue } from '../../base/config/config-error.ts'
+import { createConfigIssue, type ParsedYamlFile } from '../../base/config/yaml-validation.ts'
 import { formatEndpoint, parseEndpoint } from '../../base/text/net/endpoint.ts'
 
 type Mapping = Record<string, unknown>

@@ -1,12 +1,10 @@
 import { basename } from 'node:path'
+import { ConfigError, type ConfigIssue, formatIssue } from '../../../base/config/config-error.ts'
 import { readUserTextIfExists } from '../../../base/config/text-decoding.ts'
 import { yaml } from '../../../base/config/yaml/library.ts'
 import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../base/config/yaml-files.ts'
 import {
-  ConfigError,
-  type ConfigIssue,
   createConfigIssue,
-  formatIssue,
   type ParsedYamlFile,
   parseYamlFile,
   toConfigIssues,

@@ -1,4 +1,4 @@
-import type { ConfigIssue } from '../../../base/config/yaml-validation.ts'
+import type { ConfigIssue } from '../../../base/config/config-error.ts'
 import type { ExpectedCable } from '../schema.ts'
 
 export const EXAMPLE_EDGE = '"leaf01":"swp51" -- "spine01":"swp1"'

@@ -1,7 +1,7 @@
 /** NetBox's cables: the CSV export of its list, the CSV for its import, and the JSON of its REST API. */
 
 import * as z from 'zod'
-import { ConfigError } from '../../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../../base/config/config-error.ts'
 import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 import { parseCsvTable } from '../../../base/text/parse/csv.ts'
 import { parseJsonObject } from '../../../base/text/parse/json.ts'

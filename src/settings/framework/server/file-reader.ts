@@ -1,11 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
+import { ConfigError, type ConfigIssue, formatIssue } from '../../../base/config/config-error.ts'
 import {
-  ConfigError,
-  type ConfigIssue,
   createConfigIssue,
   describeUnknownKey,
-  formatIssue,
   type ParsedYamlFile,
   parseYamlFile,
   strictMappingSchema,

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { ConfigError, type ConfigIssue } from '../../../base/config/yaml-validation.ts'
+import { ConfigError, type ConfigIssue } from '../../../base/config/config-error.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import { ChannelError } from '../../../base/platform/channel/channel.ts'
 import { ThreadChannel } from '../../../base/platform/channel/thread-channel.ts'

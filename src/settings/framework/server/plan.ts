@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ConfigError } from '../../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../../base/config/config-error.ts'
 import { formatHoldNotice } from '../../devices/held-device.ts'
 import { listHeldDevices } from '../../devices/section.ts'
 import type { ApplyRequest, ApplyResult, ObjectChange } from '../configuration.ts'

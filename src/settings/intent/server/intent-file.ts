@@ -1,8 +1,7 @@
 import { z } from 'zod'
+import { ConfigError, formatIssue } from '../../../base/config/config-error.ts'
 import {
-  ConfigError,
   createConfigIssue,
-  formatIssue,
   parseYamlFile,
   strictMappingSchema,
   toConfigIssues,

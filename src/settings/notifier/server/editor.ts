@@ -1,4 +1,4 @@
-import { ConfigError } from '../../../base/config/yaml-validation.ts'
+import { ConfigError } from '../../../base/config/config-error.ts'
 import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
 import type { MasterForwardDeps } from '../../../cluster/api/core/forward-to-master.ts'
 import type { EditedNotifierSettings, NotifierApiDeps, NotifierEdit } from '../../../notifier/api.ts'

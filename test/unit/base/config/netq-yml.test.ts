@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { ConfigError } from '../../../../src/base/config/config-error.ts'
 import { readNetqConfig } from '../../../../src/base/config/netq-yml.ts'
 import { writeAgentServers, writeAgentStatsEnabled } from '../../../../src/base/config/netq-yml-edit.ts'
-import { ConfigError } from '../../../../src/base/config/yaml-validation.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 
 let paths: InstallPaths

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ConfigError } from '../../../../src/base/config/yaml-validation.ts'
+import { ConfigError } from '../../../../src/base/config/config-error.ts'
 import { redactIntegration } from '../../../../src/notifier/channels/index.ts'
 import { parseNotifierSections, replaceNotifierSections } from '../../../../src/notifier/config/parse.ts'
 

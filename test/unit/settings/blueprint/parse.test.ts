@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import type { ConfigError } from '../../../../src/base/config/config-error.ts'
 import { decodeUserText } from '../../../../src/base/config/text-decoding.ts'
-import type { ConfigError } from '../../../../src/base/config/yaml-validation.ts'
 import { parseCablingBlueprint } from '../../../../src/settings/blueprint/parse.ts'
 
 const readCables = async (text: string) => (await parseCablingBlueprint('topology.dot', text)).cables
