@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import type { Event } from '../src/notifier/definitions/notifications.ts'
+import type { Event } from '../src/protocol/alerts/notifications.ts'
 
 /** Collects the notifications of alerts. `command` adds it as a channel. */
 export async function startAlertWebhook(): Promise<{ received: Event[]; command: string[]; close(): void }> {

@@ -9,7 +9,7 @@ import {
 } from '../lab/cluster/process-usage.ts'
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { until } from '../lab/util/until.ts'
-import { checkSpecs } from '../src/query/definitions/check-specs.ts'
+import { checkSpecs } from '../src/protocol/query/check-specs.ts'
 import { readAlertingStatus } from '../src/store/read/alerts.ts'
 import type { Row } from '../src/tables/core/table.ts'
 import { startAlertWebhook } from './alert-webhook.ts'

@@ -11,11 +11,11 @@ import { pollOnce } from '../lab/replay/poll-once.ts'
 import { type RecordedCommands, RecordedRunner } from '../lab/replay/recorded-runner.ts'
 import { stripDomain } from '../src/base/text/net/neighbor-identity.ts'
 import type { TableReading } from '../src/collect/driver.ts'
-import { VENDORS } from '../src/collect/vendors/index.ts'
+import { VENDORS } from '../src/collect/vendor-list.ts'
 import type { Vendor } from '../src/collect/vendors/vendor.ts'
 import { parseVlanList } from '../src/collect/vendors/vlans.ts'
 import { CommandSession } from '../src/poller/commands/session.ts'
-import { POLL_INTERVALS_MS } from '../src/poller/definitions/poll-status.ts'
+import { POLL_INTERVALS_MS } from '../src/protocol/poller/poll-status.ts'
 import { type Row, toListItems } from '../src/tables/core/table.ts'
 
 type Fact = Readonly<Record<string, unknown>>

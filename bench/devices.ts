@@ -12,7 +12,7 @@ import { addLabCredential, LAB_CREDENTIAL, listSentAlerts } from '../lab/snmp/de
 import { DeviceSite, type SiteDevice } from '../lab/snmp/device-site.ts'
 import { addDevices, type LabDevice } from '../lab/snmp/lab-device.ts'
 import { until } from '../lab/util/until.ts'
-import { POLL_INTERVALS_MS } from '../src/poller/definitions/poll-status.ts'
+import { POLL_INTERVALS_MS } from '../src/protocol/poller/poll-status.ts'
 import { connectToStore, withTempDirectory } from './clusters.ts'
 import type { Bench, BenchOptions, BenchReport } from './report.ts'
 

@@ -1,11 +1,7 @@
 import type { LabServer } from '../lab/cluster/server.ts'
-import { PROTOCOL_VERSION } from '../src/base/protocol/version.ts'
-import {
-  ALERT_KEY_PREFIX,
-  type AlertingStatus,
-  type StoredAlert,
-} from '../src/detect/definitions/alerts/alert.ts'
-import { checkNames } from '../src/query/definitions/check-specs.ts'
+import { ALERT_KEY_PREFIX, type AlertingStatus, type StoredAlert } from '../src/protocol/alerts/alert.ts'
+import { PROTOCOL_VERSION } from '../src/protocol/core/version.ts'
+import { checkNames } from '../src/protocol/query/check-specs.ts'
 import { formatClusterField } from '../src/store/client/keys.ts'
 import { Clos } from './clos.ts'
 import { connectToStore } from './clusters.ts'

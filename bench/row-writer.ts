@@ -1,4 +1,4 @@
-import { batchLineEncoders, parseStoredRowText } from '../src/base/protocol/batch.ts'
+import { batchLineEncoders, parseStoredRowText } from '../src/protocol/core/batch.ts'
 import { formatRowKey, type Row } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 import type { connectToStore } from './clusters.ts'

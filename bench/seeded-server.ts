@@ -4,12 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
+import { type CheckSource, createCheckSource } from '../src/alerts/checks/check-source.ts'
 import { requireServiceSecrets } from '../src/base/config/secrets.ts'
-import { callDaemon } from '../src/base/http/client/rpc-client.ts'
 import { createLog } from '../src/base/platform/log.ts'
-import { type CheckSource, createCheckSource } from '../src/detect/alerts/checks/check-source.ts'
-import type { BaselineEditReply } from '../src/detect/definitions/baseline.ts'
-import { EDIT_BASELINE_QUERY } from '../src/query/definitions/specs.ts'
+import { callDaemon } from '../src/http/client/rpc-client.ts'
+import type { BaselineEditReply } from '../src/protocol/checks/baseline.ts'
+import { EDIT_BASELINE_QUERY } from '../src/protocol/query/specs.ts'
 import { StoreWatcher } from '../src/store/client/store-watcher.ts'
 import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
 import { sendQuery } from './checks.ts'
@@ -28,7 +28,7 @@ const MAX_IDLE_SHARE = 0.2
 const MAX_PAUSE_MS = 5000
 /** The module of `CheckSource`: now, in 0.4.0 and in 0.3.0. */
 const CHECK_SOURCE_PATHS = [
-  'src/detect/alerts/checks/check-source.ts',
+  'src/alerts/checks/check-source.ts',
   'src/alerting/checks/check-source.ts',
   'src/notifier/checks/check-source.ts',
 ]

@@ -7,15 +7,15 @@ import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
+import { ThresholdSource } from '../src/alerts/thresholds/threshold-source.ts'
 import { resolvePaths } from '../src/base/platform/paths.ts'
-import { batchLineEncoders } from '../src/base/protocol/batch.ts'
-import { ThresholdSource } from '../src/detect/thresholds/threshold-source.ts'
+import { batchLineEncoders } from '../src/protocol/core/batch.ts'
 import {
   type DocumentKind,
   encodeSampleDocument,
   SAMPLE_INTERVALS_MS,
   type SampleData,
-} from '../src/stats/definitions/samples.ts'
+} from '../src/protocol/stats/samples.ts'
 import type { Row } from '../src/tables/core/table.ts'
 import { linkTable } from '../src/tables/link/link.ts'
 import type { NodeTables } from './clos.ts'

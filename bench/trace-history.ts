@@ -1,5 +1,5 @@
 import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
-import type { IntervalRecord } from '../src/query/definitions/trace-history.ts'
+import type { IntervalRecord } from '../src/protocol/query/trace-history.ts'
 import { sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
 import { DAY_MS, EXPECTED_INTERVALS, writeDay } from './clos-day.ts'

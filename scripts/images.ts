@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { VERSION } from '../src/version.ts'
+import { VERSION } from '../src/base/version.ts'
 import { buildImages } from './image-build.ts'
 import { SetupError } from './setup-error.mjs'
 

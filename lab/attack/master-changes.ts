@@ -1,5 +1,5 @@
-import type { ClusterHealth } from '../../src/cluster/definitions/health.ts'
 import { parseFieldPairs } from '../../src/cluster/redis/admin-connections.ts'
+import type { ClusterHealth } from '../../src/protocol/cluster/health.ts'
 import { SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { openAdminConnection } from '../cluster/admin-connection.ts'
 import type { LabServer } from '../cluster/server.ts'

@@ -1,6 +1,6 @@
 import { readSecrets } from '../../src/base/config/secrets.ts'
-import { parseEntryTime } from '../../src/base/protocol/entry-id.ts'
-import type { ClusterHealth } from '../../src/cluster/definitions/health.ts'
+import type { ClusterHealth } from '../../src/protocol/cluster/health.ts'
+import { parseEntryTime } from '../../src/protocol/core/entry-id.ts'
 import { listClients } from '../../src/store/client/client-list.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'

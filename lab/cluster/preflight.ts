@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:net'
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
-import { PEER_PORT } from '../../src/cluster/definitions/peer.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/protocol/cluster/local-api.ts'
+import { PEER_PORT } from '../../src/protocol/cluster/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../src/store/client/constants.ts'
 
 const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT]

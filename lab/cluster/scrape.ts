@@ -1,6 +1,6 @@
 import { get } from 'node:https'
 import { buffer } from 'node:stream/consumers'
-import { QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../src/protocol/cluster/local-api.ts'
 import type { LabServer } from './server.ts'
 
 /** Returns the response as gzip, as Prometheus requests it. */

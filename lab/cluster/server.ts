@@ -1,7 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { callDaemon } from '../../src/base/http/client/rpc-client.ts'
 import {
   BUNDLE_DIR,
   createChildProcessSupervisor,
@@ -12,6 +11,7 @@ import {
 import { replaceFile } from '../../src/base/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/base/platform/service-catalog.ts'
+import { callDaemon } from '../../src/http/client/rpc-client.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { isAnotherTerminalJob, killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'

@@ -1,7 +1,7 @@
 /** Clients of Redis for the lab's own servers, whose certificates need no check. */
 
 import { hash } from 'node:crypto'
-import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../src/access/definitions/agent-login.ts'
+import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../src/protocol/access/agent-login.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { createAgentDialer } from '../../src/store/ingest/dial.ts'
 

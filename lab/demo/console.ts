@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { installFakePam } from '../cluster/fake-pam.ts'
 

@@ -16,7 +16,7 @@ import {
 } from '../../src/base/platform/install-location.ts'
 import { errorMessage } from '../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../src/base/platform/paths.ts'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
 import {
   INFLUX_BACKUP_PORT,
   INFLUX_HTTP_PORT,

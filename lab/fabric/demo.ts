@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { BackgroundLoop } from '../../src/base/platform/daemon/background-loop.ts'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
 import type { Progress } from '../demo/progress.ts'

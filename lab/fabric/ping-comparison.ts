@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { OutageJson } from '../../src/detect/definitions/outages/outage-json.ts'
-import type { IntervalRecord } from '../../src/query/definitions/trace-history.ts'
+import type { OutageJson } from '../../src/protocol/outages/outage-json.ts'
+import type { IntervalRecord } from '../../src/protocol/query/trace-history.ts'
 import { expectSuccess } from '../cluster/form.ts'
 import { until } from '../util/until.ts'
 import type { NetqRunner } from './compare.ts'

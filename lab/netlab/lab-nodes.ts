@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LabNodeRef } from '../../src/agent/watch/nodes/lab-node.ts'
+import type { LabNodeRef } from '../../src/watch/nodes/lab-node.ts'
 import { buildFrrStartScript, deriveMac, hidePrograms } from '../designs/network.ts'
 import { LabNode } from '../fabric/node.ts'
 import { offsetIp } from '../random/network/draft.ts'

@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
 import { generateKeyAndCertificate } from '../../src/cluster/pki/x509.ts'
-import type { DeviceRecording } from '../../src/poller/definitions/poller-api.ts'
+import type { DeviceRecording } from '../../src/settings/devices/poller-api.ts'
 import {
   type CommandFault,
   listOutputs,

@@ -1,4 +1,4 @@
-import type { DeviceRecording } from '../../src/poller/definitions/poller-api.ts'
+import type { DeviceRecording } from '../../src/settings/devices/poller-api.ts'
 
 export const REPLAY_LOGIN = { type: 'password', user: 'netq', password: 'replay-Passw0rd' } as const
 

@@ -5,8 +5,8 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import type { DeviceRecording } from '../../src/poller/definitions/poller-api.ts'
 import type { UserLogin } from '../../src/settings/devices/credential.ts'
+import type { DeviceRecording } from '../../src/settings/devices/poller-api.ts'
 import { endChild, hasEnded } from '../util/child.ts'
 import { until } from '../util/until.ts'
 import {

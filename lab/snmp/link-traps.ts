@@ -1,4 +1,4 @@
-import { TRAP_PORT } from '../../src/poller/definitions/poll-status.ts'
+import { TRAP_PORT } from '../../src/protocol/poller/poll-status.ts'
 import { type SnmpdOptions, V3_LOGIN } from './snmpd-config.ts'
 
 const IF_OPER_STATUS = '.1.3.6.1.2.1.2.2.1.8'

@@ -1,4 +1,4 @@
-import { type Batch, isRowChange, parseBatchPayload } from '../../src/base/protocol/batch.ts'
+import { type Batch, isRowChange, parseBatchPayload } from '../../src/protocol/core/batch.ts'
 
 /** One event of an agent. `time` is from `monotonicMs`. */
 export type JournalEntry =

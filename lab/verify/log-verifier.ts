@@ -6,7 +6,7 @@ import {
   parseBatchLine,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../src/base/protocol/batch.ts'
+} from '../../src/protocol/core/batch.ts'
 import type { AgentJournal } from './agent-journal.ts'
 import { StateModel } from './state-model.ts'
 

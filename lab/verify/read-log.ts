@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../src/base/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../src/protocol/core/batch.ts'
 
 /** A log entry with its raw fields, for comparison between servers. */
 export interface RawLogEntry extends ChangeLogEntry {

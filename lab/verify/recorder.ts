@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { readSecrets } from '../../src/base/config/secrets.ts'
-import type { Batch } from '../../src/base/protocol/batch.ts'
+import type { Batch } from '../../src/protocol/core/batch.ts'
 import { connectAsReader } from '../../src/store/client/local-connection.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { AgentJournal, monotonicMs } from './agent-journal.ts'

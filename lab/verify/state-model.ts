@@ -1,4 +1,4 @@
-import { batchLineEncoders, parseBatchLine, splitPayloadLines } from '../../src/base/protocol/batch.ts'
+import { batchLineEncoders, parseBatchLine, splitPayloadLines } from '../../src/protocol/core/batch.ts'
 
 /**
  * An independent model of how the store applies one agent's batches. It is the reference for

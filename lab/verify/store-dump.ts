@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { isEntryBefore } from '../../src/base/protocol/entry-id.ts'
+import { isEntryBefore } from '../../src/protocol/core/entry-id.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { type RawLogEntry, readLog } from './read-log.ts'
 

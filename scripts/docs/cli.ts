@@ -1,15 +1,15 @@
-import { parseRangePlaceholder } from '../../src/base/grammar/placeholder-types.ts'
-import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
-import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
-import { watchLabCommand } from '../../src/cli/commands/watch-lab.ts'
 import {
   type CliCommand,
   formatUsageLines,
   getCommandGrammar,
   getValueHelp,
 } from '../../src/cli/core/command.ts'
-import { SCALAR_SETTINGS } from '../../src/settings/framework/scalar-settings.ts'
+import { demoCommand } from '../../src/cli/core/demo.ts'
+import { watchLabCommand } from '../../src/cli/core/watch-lab.ts'
+import { parseRangePlaceholder } from '../../src/protocol/grammar/placeholder-types.ts'
+import { EXIT_STATUS } from '../../src/protocol/messages/exit-status.ts'
+import { SCALAR_SETTINGS } from '../../src/settings/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
 import {

@@ -2,7 +2,7 @@
 
 import type { NetqConfig } from '../../src/base/config/netq-yml.ts'
 import type { NotifierSettings } from '../../src/notifier/config/parse.ts'
-import { SEVERITIES } from '../../src/notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../src/protocol/alerts/notifications.ts'
 import { EVENT_TYPES } from '../../src/tables/core/table.ts'
 import { codeList } from './markdown.ts'
 

@@ -1,12 +1,12 @@
-import { problemToExitStatus } from '../../src/base/messages/error-http.ts'
-import { apiErrors, errorCodeToHttpStatus } from '../../src/base/messages/errors.ts'
-import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
-import { healthReasons } from '../../src/base/messages/health-reasons.ts'
-import { createProblem } from '../../src/base/messages/problem.ts'
-import { queryWarnings } from '../../src/base/messages/query-warnings.ts'
-import { quotaReasons } from '../../src/base/messages/quota-reasons.ts'
-import { securityFindings } from '../../src/base/messages/security-findings.ts'
+import { securityFindings } from '../../src/admin/access/security-findings.ts'
 import { dropReasons, pathWarnings, untraceableReasons } from '../../src/network/forwarding/path-outcomes.ts'
+import { problemToExitStatus } from '../../src/protocol/messages/error-http.ts'
+import { apiErrors, errorCodeToHttpStatus } from '../../src/protocol/messages/errors.ts'
+import { EXIT_STATUS } from '../../src/protocol/messages/exit-status.ts'
+import { healthReasons } from '../../src/protocol/messages/health-reasons.ts'
+import { createProblem } from '../../src/protocol/messages/problem.ts'
+import { queryWarnings } from '../../src/protocol/messages/query-warnings.ts'
+import { quotaReasons } from '../../src/protocol/messages/quota-reasons.ts'
 import {
   type AnyCatalog,
   createSample,

@@ -1,6 +1,6 @@
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import type { MetricFamily } from '../../src/base/text/format/prometheus.ts'
 import { collectMetrics } from '../../src/cluster/health/metrics.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/protocol/cluster/local-api.ts'
 import { listNetworkMetrics } from '../../src/query/metrics/catalog.ts'
 import { COLLECTORS, type Collector } from '../../src/query/metrics/metric-set.ts'
 import {

@@ -1,4 +1,4 @@
-import { buildJsonSchema } from '../../src/settings/framework/server/document.ts'
+import { buildJsonSchema } from '../../src/admin/settings/document.ts'
 import { renderCliPage } from './cli.ts'
 import { renderConfigurationPage } from './configuration.ts'
 import { renderErrorCodesPage } from './error-codes.ts'

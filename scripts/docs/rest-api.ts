@@ -1,6 +1,6 @@
-import { QUERY_HTTPS_PORT } from '../../src/base/protocol/local-api.ts'
 import type { CliCommand } from '../../src/cli/core/command.ts'
-import { REST_PATH_PREFIX } from '../../src/query/definitions/routes.ts'
+import { QUERY_HTTPS_PORT } from '../../src/protocol/cluster/local-api.ts'
+import { REST_PATH_PREFIX } from '../../src/protocol/query/routes.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import {
   acceptanceRoute,

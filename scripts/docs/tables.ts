@@ -1,4 +1,4 @@
-import type { SqlColumnType } from '../../src/query/definitions/sql-column.ts'
+import type { SqlColumnType } from '../../src/protocol/query/sql-column.ts'
 import { AFTER_SUFFIX, BEFORE_SUFFIX, type SqlView, sqlViews } from '../../src/query/sql/views.ts'
 import { getCommandName } from './cli.ts'
 import {

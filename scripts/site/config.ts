@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DefaultTheme, UserConfig } from 'vitepress'
-import { MANUAL_PATH } from '../../src/console/definitions/console-api.ts'
+import { MANUAL_PATH } from '../../src/protocol/console/console-api.ts'
 import { createMarkdownOptions } from './markdown.ts'
 import { buildSidebar } from './sidebar.ts'
 import { listSources, REPO_ROOT } from './sources.ts'

@@ -4,7 +4,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFil
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build, type Plugin } from 'vitepress'
-import { MANUAL_PATH } from '../../src/console/definitions/console-api.ts'
+import { MANUAL_PATH } from '../../src/protocol/console/console-api.ts'
 import { formatLicenses } from '../deb-modules.ts'
 import { config } from './config.ts'
 import { isPage, listSources, REPO_ROOT } from './sources.ts'

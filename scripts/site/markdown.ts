@@ -1,6 +1,6 @@
 /** Makes VitePress read the Markdown as a Git host does. */
 import type { MarkdownOptions, MarkdownRenderer } from 'vitepress'
-import { MANUAL_PATH } from '../../src/console/definitions/console-api.ts'
+import { MANUAL_PATH } from '../../src/protocol/console/console-api.ts'
 import { toAnchor } from '../docs/markdown.ts'
 import { resolveLink } from './sources.ts'
 

@@ -1,7 +1,7 @@
 import { errorMessage, type Logger } from '../base/platform/log.ts'
-import type { UnseenSubjects } from './definitions/missing-tools.ts'
-import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from './definitions/monitored-addresses.ts'
-import { splitAssignment } from './definitions/probe-assignment.ts'
+import type { UnseenSubjects } from '../protocol/agent/missing-tools.ts'
+import { PASSIVE_LOSS_OFF, parseMonitoredAddresses } from '../protocol/agent/monitored-addresses.ts'
+import { splitAssignment } from '../protocol/agent/probe-assignment.ts'
 import type { PassiveLossListener, PassiveLossSource, RowSource } from './pipeline-interfaces.ts'
 import { ThrottledLog } from './throttled-log.ts'
 

@@ -3,14 +3,14 @@
  * the right. Acknowledgments, requests for a full sync, probe assignments and two settings are the feedback.
  */
 
-import type { Batch } from '../base/protocol/batch.ts'
 import type { IpPrefix } from '../base/text/net/ip.ts'
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
-import type { AgentReportedInfo, CollectionFailure } from '../query/definitions/store-reader.ts'
-import type { DocumentKind, SampleData } from '../stats/definitions/samples.ts'
+import type { UnseenSubjects } from '../protocol/agent/missing-tools.ts'
+import type { Batch } from '../protocol/core/batch.ts'
+import type { DocumentKind, SampleData } from '../protocol/stats/samples.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../protocol/store/read-model.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
-import type { UnseenSubjects } from './definitions/missing-tools.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.
@@ -36,7 +36,7 @@ export interface RowSource {
   readonly passiveLoss?: PassiveLossListener
 }
 
-/** Receives the setting `passive-loss` (agent/definitions/monitored-addresses.ts). */
+/** Receives the setting `passive-loss` (protocol/agent/monitored-addresses.ts). */
 export interface PassiveLossListener {
   /** The master sends the addresses only if they have another version. */
   readonly addressesVersion: string
@@ -55,7 +55,7 @@ export interface PassiveLossSource {
   stop(): void
 }
 
-/** Receives the probe targets that the master assigns (agent/definitions/probe-assignment.ts). */
+/** Receives the probe targets that the master assigns (protocol/agent/probe-assignment.ts). */
 export interface ProbeAssignmentListener {
   readonly isOn: boolean
   /** The master sends an assignment only if it has another version. */

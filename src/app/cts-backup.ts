@@ -3,7 +3,6 @@ import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type BackupSettings, readNetqConfig } from '../base/config/netq-yml.ts'
 import { readServiceSecrets } from '../base/config/secrets.ts'
-import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { createLog, errorMessage, isStderrJournal, type Logger } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { createBackup } from '../cluster/backup/create.ts'
@@ -12,6 +11,7 @@ import { readSpareDiskBytes } from '../cluster/backup/retention.ts'
 import { consumeBackupRequest } from '../cluster/backup/trigger-and-monitor.ts'
 import { backUpHistory } from '../history/backup/create.ts'
 import { encryptEarlierChains } from '../history/backup/encrypt-earlier.ts'
+import { EXIT_STATUS } from '../protocol/messages/exit-status.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os'
 import { attempt } from '../base/attempt.ts'
 import { readSecrets } from '../base/config/secrets.ts'
-import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import { errorMessage } from '../base/platform/log.ts'
 import { readServerAddresses } from '../base/platform/net/server-addresses.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { createSupportArchive } from '../cluster/support/archive.ts'
+import { EXIT_STATUS } from '../protocol/messages/exit-status.ts'
 
 /**
  * `cts-support`: archives configuration, logs and state for a support case. Works with all daemons down.

@@ -20,8 +20,8 @@ import { Daemon, type DaemonDeps, startLoop } from '../base/platform/daemon/daem
 import { errorMessage, type LogLevel } from '../base/platform/log.ts'
 import { toVrfDevice } from '../base/platform/native/vrf.ts'
 import { requireSupportedFileFormats } from '../base/platform/versioned-files.ts'
+import { VERSION } from '../base/version.ts'
 import { linuxTables } from '../collect/linux/index.ts'
-import { VERSION } from '../version.ts'
 
 interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
   /** Sets the log threshold. */

@@ -1,16 +1,16 @@
 import { join } from 'node:path'
-import { HttpsServer } from '../base/http/https-server.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
 import { WATCHDOG_FEED_INTERVAL_MS } from '../base/platform/daemon/sd-notify.ts'
 import type { StandbyDaemonDeps } from '../base/platform/daemon/standby.ts'
 import { Standby } from '../base/platform/daemon/standby.ts'
 import { BUNDLE_DIR } from '../base/platform/daemon/supervisor.ts'
-import { CONSOLE_PORT } from '../console/definitions/console-api.ts'
+import { VERSION } from '../base/version.ts'
 import { createConsoleListener } from '../console/handler.ts'
 import { startConsoleRedirect } from '../console/https-redirect.ts'
 import { ConsoleSessionCache } from '../console/sessions.ts'
 import { StaticFiles } from '../console/static-files.ts'
-import { VERSION } from '../version.ts'
+import { HttpsServer } from '../http/https-server.ts'
+import { CONSOLE_PORT } from '../protocol/console/console-api.ts'
 
 /**
  * netq-gui: the web console. It has no privileges of its own and forwards requests to netqd and cts-auth. It

@@ -4,6 +4,7 @@ import { requireServiceSecrets } from '../base/config/secrets.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
 import { ChangeSignal } from '../base/platform/daemon/trigger.ts'
 import { listenOnGroupSocket } from '../base/platform/net/unix-listen.ts'
+import { VERSION } from '../base/version.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
 import { ChangeLogConsumer } from '../history/ingest/log-consumer.ts'
 import {
@@ -11,20 +12,19 @@ import {
   removeCorruptChunk,
   runRemovingCorruptChunks,
 } from '../history/maintenance/chunk-scrubber.ts'
+import { enforceSizeLimit } from '../history/maintenance/size-retention.ts'
+import { enforceRetention, readRetentionCutoff } from '../history/maintenance/time-retention.ts'
 import {
   isUnusableFileError,
   openHistory,
   quarantineAndResetHistory,
-} from '../history/maintenance/corruption-recovery.ts'
-import { enforceSizeLimit } from '../history/maintenance/size-retention.ts'
-import { enforceRetention, readRetentionCutoff } from '../history/maintenance/time-retention.ts'
+} from '../history/storage/corruption-recovery.ts'
 import { migrateHistory } from '../history/storage/migration.ts'
 import { HistoryBackfill } from '../history/sync/backfill.ts'
 import { createHistoryPeers } from '../history/sync/peer-client.ts'
 import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { readSettledTime } from '../store/read/store-clock.ts'
-import { VERSION } from '../version.ts'
 import { startStoreWatcher } from './store-watcher.ts'
 
 const RETENTION_INTERVAL_MS = 60_000

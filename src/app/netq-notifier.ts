@@ -2,11 +2,11 @@ import { Daemon, type DaemonDeps } from '../base/platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../base/platform/log.ts'
 import { getBoundAddress } from '../base/platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../base/platform/versioned-files.ts'
+import { VERSION } from '../base/version.ts'
 import { evaluateLiveness } from '../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../network/state/unreadable-tables.ts'
 import { listProxyWarnings } from '../notifier/channels/proxy.ts'
 import { publishProxyEnvironment } from '../notifier/proxy-environment.ts'
-import { VERSION } from '../version.ts'
 import { Notifier } from './notifier.ts'
 
 interface NotifierDaemonDeps extends DaemonDeps {

@@ -1,15 +1,5 @@
 import { existsSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type {
-  AccountCheck,
-  AccountCheckResponse,
-  AccountLookupResponse,
-  AccountStatus,
-  PamLogin,
-  PamLoginStep,
-  PamRequest,
-} from '../access/definitions/pam-helper.ts'
-import type { UserRole } from '../access/definitions/roles.ts'
 import {
   isAdministrator,
   isListedAsReader,
@@ -28,7 +18,17 @@ import {
 } from '../base/platform/native/pam.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { formatReaderCreation, formatReaderGrant } from '../base/platform/reader-grant.ts'
-import type { LoginMessage } from '../console/definitions/console-api.ts'
+import type {
+  AccountCheck,
+  AccountCheckResponse,
+  AccountLookupResponse,
+  AccountStatus,
+  PamLogin,
+  PamLoginStep,
+  PamRequest,
+} from '../protocol/access/pam-helper.ts'
+import type { LoginMessage } from '../protocol/console/console-api.ts'
+import type { UserRole } from '../protocol/values/roles.ts'
 
 const LOGIN_SERVICE = 'netq'
 /** Optional. Replaces the login service in rechecks, for `account` rules that only work after `auth`. */

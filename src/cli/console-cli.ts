@@ -1,13 +1,13 @@
-import { EXIT_STATUS, UserError } from '../base/messages/exit-status.ts'
+import { VERSION } from '../base/version.ts'
 import type {
   AdminActionRequest,
   AdminActionResult,
   AdminActionStep,
-} from '../console/definitions/console-api.ts'
-import { builtinQueries } from '../query/definitions/specs.ts'
+} from '../protocol/console/console-api.ts'
+import { EXIT_STATUS, UserError } from '../protocol/messages/exit-status.ts'
+import { builtinQueries } from '../protocol/query/specs.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
 import { getCommandGrammar } from './core/command.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printResult, printThrownError } from './core/io.ts'

@@ -1,12 +1,7 @@
 /** The interface between the poller and a driver, which reads one kind of device. */
 
-import type { InterfaceCounter } from '../stats/definitions/counter-increases.ts'
-import type {
-  HardwareSample,
-  OpticsSample,
-  ResourceSample,
-  SensorSample,
-} from '../stats/definitions/samples.ts'
+import type { InterfaceCounter } from '../protocol/stats/counter-increases.ts'
+import type { HardwareSample, OpticsSample, ResourceSample, SensorSample } from '../protocol/stats/samples.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 
 /** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { sendToUnixSocket } from '../base/http/client/unix-socket.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../base/protocol/local-api.ts'
+import { sendToUnixSocket } from '../http/client/unix-socket.ts'
+import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../protocol/cluster/local-api.ts'
 import { acceptsGzip } from './static-files.ts'
 
 /** Exceeds the 55 s that netqd allows a queued query. */

@@ -1,10 +1,10 @@
-import { CLIENT_ADDRESS_HEADER } from '../access/definitions/login.ts'
-import { callRoute } from '../base/http/client/call-route.ts'
-import { sendToUnixSocket } from '../base/http/client/unix-socket.ts'
-import type { HttpReply } from '../base/http/reply.ts'
 import { readBodyText } from '../base/platform/net/body.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import type { AdminRoute } from '../base/protocol/route.ts'
+import { callRoute } from '../http/client/call-route.ts'
+import { sendToUnixSocket } from '../http/client/unix-socket.ts'
+import type { HttpReply } from '../http/reply.ts'
+import { CLIENT_ADDRESS_HEADER } from '../protocol/access/login.ts'
+import type { AdminRoute } from '../protocol/core/route.ts'
 import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../settings/framework/configuration.ts'
 
 interface CtsAuthCallOptions {

@@ -1,9 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { readBodyText } from '../base/platform/net/body.ts'
-import { MAX_ARGUMENT_CHARS } from '../base/protocol/local-api.ts'
 import { toSafeJson } from '../base/text/format/json.ts'
 import type { ConsoleCaller } from '../cli/console-cli.ts'
-import type { AdminActionEvent, AdminActionRequest, CommandOutputChunk } from './definitions/console-api.ts'
+import { MAX_ARGUMENT_CHARS } from '../protocol/cluster/local-api.ts'
+import type {
+  AdminActionEvent,
+  AdminActionRequest,
+  CommandOutputChunk,
+} from '../protocol/console/console-api.ts'
 
 const MAX_BODY_BYTES = 16_384
 const MAX_WORDS = 200

@@ -1,40 +1,33 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import {
-  type ConsoleAccount,
-  type SessionLookupResponse,
-  SSO_LOGIN_TIMEOUT_MS,
-} from '../access/definitions/login.ts'
-import { DOWNLOAD_PATH } from '../access/definitions/node-setup.ts'
-import { type logInRoute, loginMethodsRoute } from '../access/definitions/routes.ts'
-import { ClientRateLimit } from '../base/http/client-rate-limit.ts'
-import { getRemoteAddress } from '../base/http/connection-limiter.ts'
-import { requireShallowJson } from '../base/http/json-depth.ts'
-import { sendReply, toErrorReply } from '../base/http/reply.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../base/http/unexpected-error.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../base/messages/problem.ts'
 import { errorMessage, type Logger } from '../base/platform/log.ts'
 import { readBodyText } from '../base/platform/net/body.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import type { AdminRoute, RouteBody } from '../base/protocol/route.ts'
 import { toSafeJson } from '../base/text/format/json.ts'
 import { ensurePeriod } from '../base/text/format/plurals-and-periods.ts'
 import { normalizeIp } from '../base/text/net/ip.ts'
 import { parseJsonObject } from '../base/text/parse/json.ts'
-import { consoleOverviewRoute, failoverHistoryRoute } from '../cluster/definitions/routes.ts'
-import { REST_ROOT } from '../query/definitions/routes.ts'
-import { applyConfigurationRoute, exportConfigurationRoute } from '../settings/framework/routes.ts'
-import { VERSION } from '../version.ts'
-import { proxyToNetqd } from './api-proxy.ts'
-import { callCtsAuth, relayToCtsAuth } from './auth-client.ts'
-import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
+import { VERSION } from '../base/version.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { getRemoteAddress } from '../http/connection-limiter.ts'
+import { requireShallowJson } from '../http/json-depth.ts'
+import { sendReply, toErrorReply } from '../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
+import {
+  type ConsoleAccount,
+  type SessionLookupResponse,
+  SSO_LOGIN_TIMEOUT_MS,
+} from '../protocol/access/login.ts'
+import { DOWNLOAD_PATH } from '../protocol/access/node-setup.ts'
+import { type logInRoute, loginMethodsRoute } from '../protocol/access/routes.ts'
+import { consoleOverviewRoute, failoverHistoryRoute } from '../protocol/cluster/routes.ts'
 import {
   type ConsoleCompletion,
   type ConsoleSession,
   type LoginDialog,
   SESSION_END_MESSAGES,
   type SsoSession,
-} from './definitions/console-api.ts'
-import { LOGOUT_COOKIE } from './definitions/logout.ts'
+} from '../protocol/console/console-api.ts'
+import { LOGOUT_COOKIE } from '../protocol/console/logout.ts'
 import {
   CONSOLE_API_PREFIX,
   consoleActionRoute,
@@ -48,7 +41,14 @@ import {
   consoleSessionRoute,
   consoleSsoFinishRoute,
   consoleSsoStartRoute,
-} from './definitions/routes.ts'
+} from '../protocol/console/routes.ts'
+import type { AdminRoute, RouteBody } from '../protocol/core/route.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../protocol/messages/problem.ts'
+import { REST_ROOT } from '../protocol/query/routes.ts'
+import { applyConfigurationRoute, exportConfigurationRoute } from '../settings/framework/routes.ts'
+import { proxyToNetqd } from './api-proxy.ts'
+import { callCtsAuth, relayToCtsAuth } from './auth-client.ts'
+import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
 import { DownloadHandler } from './downloads.ts'
 import { isManualPath, serveManual } from './manual.ts'
 import type { ConsoleSessionCache } from './sessions.ts'

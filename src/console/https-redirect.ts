@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../base/http/connection-limiter.ts'
 import type { Standby } from '../base/platform/daemon/standby.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../base/platform/net/server-addresses.ts'
 import { formatUrlHost } from '../base/text/net/endpoint.ts'
 import { normalizeIp } from '../base/text/net/ip.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from './definitions/console-api.ts'
+import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../protocol/console/console-api.ts'
 
 const CONNECTION_LIMITS = {
   maxConnections: 64,

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { MANUAL_PATH } from './definitions/console-api.ts'
+import { MANUAL_PATH } from '../protocol/console/console-api.ts'
 import { acceptsGzip, getContentType } from './static-files.ts'
 
 /** VitePress needs style attributes, and has its icons as data URLs. Scripts are as restricted as ours. */

@@ -1,24 +1,24 @@
+import type { InstallPaths } from '../base/platform/paths.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { OverloadedError } from '../http/request-queue.ts'
+import { TokenBucket } from '../http/token-bucket.ts'
 import type {
   ConsoleAccount,
   LoginResponse,
   SessionLookupResponse,
   SsoFinishResponse,
   SsoStartResponse,
-} from '../access/definitions/login.ts'
+} from '../protocol/access/login.ts'
 import {
   finishSsoRoute,
   logInRoute,
   logOutRoute,
   lookUpSessionRoute,
   startSsoRoute,
-} from '../access/definitions/routes.ts'
-import { ClientRateLimit } from '../base/http/client-rate-limit.ts'
-import { OverloadedError } from '../base/http/request-queue.ts'
-import { TokenBucket } from '../base/http/token-bucket.ts'
-import type { InstallPaths } from '../base/platform/paths.ts'
-import type { RouteBody } from '../base/protocol/route.ts'
+} from '../protocol/access/routes.ts'
+import type { SsoStartRequest } from '../protocol/console/console-api.ts'
+import type { RouteBody } from '../protocol/core/route.ts'
 import { callCtsAuth } from './auth-client.ts'
-import type { SsoStartRequest } from './definitions/console-api.ts'
 
 /** PAM, directory services and identity providers can be slow. */
 const LOGIN_TIMEOUT_MS = 25_000

@@ -1,31 +1,35 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import { serveRoute } from '../base/http/serve-route.ts'
-import { type CommandResult, commandResults, formatCommandResults } from '../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../base/messages/errors.ts'
-import { EXIT_STATUS } from '../base/messages/exit-status.ts'
 import type { ServiceSupervisor } from '../base/platform/daemon/supervisor.ts'
 import type { Logger } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import { type ClusterView, type CompletionNames, EXIT_STATUS_HEADER } from '../base/protocol/local-api.ts'
-import { recordDeliveriesRoute } from '../query/definitions/relay-routes.ts'
-import { EVENT_TYPES } from '../tables/core/table.ts'
-import { createChannel, listReceivers } from './channels/index.ts'
-import { listProxyWarnings } from './channels/proxy.ts'
-import { type Event, SEVERITIES } from './channels/types.ts'
-import type { NotifierSettings } from './config/parse.ts'
-import { listIdleRuleWarnings } from './config/rule-report.ts'
-import type { RawNotifierSections } from './config/silence-edits.ts'
-import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
+import { serveRoute } from '../http/serve-route.ts'
+import { type ClusterView, type CompletionNames, EXIT_STATUS_HEADER } from '../protocol/cluster/local-api.ts'
+import {
+  type CommandResult,
+  commandResults,
+  formatCommandResults,
+} from '../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../protocol/messages/errors.ts'
+import { EXIT_STATUS } from '../protocol/messages/exit-status.ts'
 import {
   explainRoutingRoute,
   notifierNamesRoute,
   notifierServiceRoute,
   showNotifierRoute,
   testNotifierRoute,
-} from './definitions/routes.ts'
+} from '../protocol/notifier/routes.ts'
+import { recordDeliveriesRoute } from '../protocol/query/relay-routes.ts'
+import { EVENT_TYPES } from '../tables/core/table.ts'
+import { type Event, SEVERITIES } from './channel.ts'
+import { createChannel, listReceivers } from './channels/index.ts'
+import { listProxyWarnings } from './channels/proxy.ts'
+import type { NotifierSettings } from './config/parse.ts'
+import { listIdleRuleWarnings } from './config/rule-report.ts'
+import { withSelectedHosts } from './config/rule-selectors.ts'
+import type { RawNotifierSections } from './config/silence-edits.ts'
+import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
 import { explainRouting } from './dispatch/routing.ts'
-import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import { readProxyEnvironment } from './proxy-environment.ts'
 import { readNotifierStatus } from './status-file.ts'
 import type { MasterStoreOperations, NotifierRedisConnections } from './store/notifier-store.ts'

@@ -1,5 +1,5 @@
-import { AUDIT_FAILURE_KEY, AUDIT_SYSLOG_KEY } from '../detect/definitions/events/audit-events.ts'
-import { formatSyslogUrl } from '../settings/audit-syslog/schema.ts'
+import { formatSyslogUrl } from '../protocol/access/audit-syslog.ts'
+import { AUDIT_FAILURE_KEY, AUDIT_SYSLOG_KEY } from '../protocol/events/audit-events.ts'
 import type { AuditState } from '../store/read/audit-log.ts'
 
 /** A restart of the syslog server pages nobody. The entries wait in the log meanwhile. */

@@ -1,4 +1,4 @@
-import type { PlannedChange } from '../detect/definitions/change-gate/change.ts'
+import type { PlannedChange } from '../protocol/change-gate/change.ts'
 import type { NotifierApiDeps } from './api.ts'
 import {
   appendSilence,

@@ -1,4 +1,3 @@
-import { callRoute } from '../base/http/client/call-route.ts'
 import {
   describeUnexpectedError,
   errorMessage,
@@ -6,10 +5,11 @@ import {
   type Logger,
 } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
-import type { ValidationResult } from '../detect/definitions/alerts/validation-result.ts'
-import { VALIDATION_KEY_PREFIX } from '../detect/definitions/events/system-events.ts'
-import { runQueryRoute } from '../query/definitions/routes.ts'
-import type { StoreHealth } from '../query/definitions/store-reader.ts'
+import { callRoute } from '../http/client/call-route.ts'
+import type { ValidationResult } from '../protocol/alerts/validation-result.ts'
+import { VALIDATION_KEY_PREFIX } from '../protocol/events/system-events.ts'
+import { runQueryRoute } from '../protocol/query/routes.ts'
+import type { StoreHealth } from '../protocol/store/read-model.ts'
 import {
   isValidationDue,
   raisesNoEvents,

@@ -1,7 +1,7 @@
-import { callRoute } from '../base/http/client/call-route.ts'
 import { ChangeSignal } from '../base/platform/daemon/trigger.ts'
-import { MAX_VIEW_WAIT_MS, viewChangeSchema } from '../cluster/definitions/cluster-view-schema.ts'
-import { viewChangeRoute } from '../cluster/definitions/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
+import { MAX_VIEW_WAIT_MS, viewChangeSchema } from '../protocol/cluster/cluster-view-schema.ts'
+import { viewChangeRoute } from '../protocol/cluster/routes.ts'
 
 /** The notifier polls this often while the cluster is not at rest, so it needs no wake-up meanwhile. */
 const UNREST_PAUSE_MS = 2000

@@ -6,14 +6,14 @@ import {
   type DutyStatus,
   describeFailures,
   describeHandover,
-} from '../detect/definitions/alerts/duties.ts'
+} from '../protocol/alerts/duties.ts'
+import { formatRule } from '../protocol/alerts/notifications.ts'
+import { findWindow } from '../protocol/notifier/silence.ts'
 import { hasLostSecret } from '../settings/framework/lost-secret.ts'
 import { formatSyslogUrl } from '../settings/notifier/syslog-server.ts'
 import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
 import { LOST_SECRET_PROBLEM } from './channels/lost-secret.ts'
 import type { NotifierSettings } from './config/parse.ts'
-import { formatRule } from './definitions/notifications.ts'
-import { findWindow } from './definitions/silence.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status-file.ts'
 

@@ -1,6 +1,6 @@
-import { callRoute } from '../base/http/client/call-route.ts'
 import { errorMessage } from '../base/platform/log.ts'
-import { aliveRoute } from '../query/definitions/routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
+import { aliveRoute } from '../protocol/query/routes.ts'
 
 const RESPONSE_TIMEOUT_MS = 3000
 

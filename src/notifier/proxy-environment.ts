@@ -1,6 +1,6 @@
-import type { ProxyEnvironment } from '../base/http/client/proxy.ts'
 import { readFileIfExists, replaceFile } from '../base/platform/files.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
+import type { ProxyEnvironment } from '../http/client/proxy.ts'
 
 /* cts-auth sends the test notifications, and must use the proxy variables of the notifier's unit for them. */
 

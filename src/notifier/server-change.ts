@@ -1,7 +1,7 @@
-import { parseMasterChangeCause } from '../base/messages/failover-causes.ts'
-import type { ServerStatus } from '../base/messages/server-status.ts'
-import type { ClusterView } from '../base/protocol/local-api.ts'
-import type { ServerListRow } from '../detect/definitions/events/server-list-events.ts'
+import type { ClusterView } from '../protocol/cluster/local-api.ts'
+import type { ServerListRow } from '../protocol/events/server-list-events.ts'
+import { parseMasterChangeCause } from '../protocol/messages/failover-causes.ts'
+import type { ServerStatus } from '../protocol/messages/server-status.ts'
 
 type StatusCode = ServerStatus['code']
 type ObservedRow = Readonly<Record<string, unknown>>

@@ -1,27 +1,17 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { ZodType } from 'zod'
-import { serveRoute } from '../base/http/serve-route.ts'
-import { type CommandResult, commandResults, formatCommandResults } from '../base/messages/command-results.ts'
 import { toPrintable } from '../base/text/format/table.ts'
 import { formatIsoSeconds } from '../base/text/parse/time.ts'
-import type { NotifierApiDeps } from './api.ts'
-import { describeRule, vetRuleValue } from './config/rule-report.ts'
+import { serveRoute } from '../http/serve-route.ts'
+import { formatRule } from '../protocol/alerts/notifications.ts'
 import {
-  appendSilence,
-  type RawNotifierSections,
-  removeSilences,
-  requireSilenceLimit,
-} from './config/silence-edits.ts'
-import {
-  buildNodeRule,
-  createRefusal,
-  resolveWindow,
-  selectSilencesToEnd,
-} from './config/silence-requests.ts'
-import { formatRule } from './definitions/notifications.ts'
-import { addSilenceRoute, endSilenceRoute, silenceByTokenRoute } from './definitions/routes.ts'
-import { selectRuleHosts } from './definitions/rule-hosts.ts'
+  type CommandResult,
+  commandResults,
+  formatCommandResults,
+} from '../protocol/messages/command-results.ts'
+import { addSilenceRoute, endSilenceRoute, silenceByTokenRoute } from '../protocol/notifier/routes.ts'
+import { selectRuleHosts } from '../protocol/notifier/rule-hosts.ts'
 import {
   findWindow,
   hasSilenceEnded,
@@ -31,13 +21,27 @@ import {
   type SilenceJson,
   toSilence,
   toSilenceJson,
-} from './definitions/silence.ts'
+} from '../protocol/notifier/silence.ts'
+import type { NotifierApiDeps } from './api.ts'
+import { describeRule, vetRuleValue } from './config/rule-report.ts'
+import {
+  appendSilence,
+  type RawNotifierSections,
+  removeSilences,
+  requireSilenceLimit,
+} from './config/silence-edits.ts'
 import {
   nodeSilenceSchema,
   ruleSilenceSchema,
   type SilenceRequest,
   unsilenceSchema,
-} from './definitions/silence-requests.ts'
+} from './config/silence-request-schemas.ts'
+import {
+  buildNodeRule,
+  createRefusal,
+  resolveWindow,
+  selectSilencesToEnd,
+} from './config/silence-requests.ts'
 
 export interface SilenceApiDeps extends NotifierApiDeps {
   resolvePerson(request: IncomingMessage): string

@@ -1,23 +1,27 @@
-import { isMissingTool } from '../agent/definitions/missing-tools.ts'
-import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../base/messages/quota-reasons.ts'
-import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../base/messages/server-status.ts'
-import type { ClusterView } from '../base/protocol/local-api.ts'
-import { isRecent } from '../base/protocol/recency.ts'
+import { isMissingTool } from '../protocol/agent/missing-tools.ts'
+import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../protocol/alerts/unreadable-hold.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
-} from '../cluster/definitions/cluster-view-schema.ts'
-import type { ServerHost } from '../cluster/definitions/server-host.ts'
-import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../detect/definitions/alerts/unreadable-hold.ts'
-import { SERVER_LIST_KEY, type ServerListRow } from '../detect/definitions/events/server-list-events.ts'
+} from '../protocol/cluster/cluster-view-schema.ts'
+import type { ClusterView } from '../protocol/cluster/local-api.ts'
+import type { ServerHost } from '../protocol/cluster/server-host.ts'
+import { isRecent } from '../protocol/core/recency.ts'
+import { SERVER_LIST_KEY, type ServerListRow } from '../protocol/events/server-list-events.ts'
 import {
   LIMIT_REACHED_KEY,
   LOST_CHANGES_KEY,
   UNREADABLE_TABLE_KEY_PREFIX,
-} from '../detect/definitions/events/system-events.ts'
-import { OUTAGE_SERIES } from '../detect/definitions/outages/outage.ts'
-import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../poller/definitions/poll-status.ts'
-import type { AgentRecord, PendingAgent, StoreHealth } from '../query/definitions/store-reader.ts'
+} from '../protocol/events/system-events.ts'
+import {
+  QUOTA_VIOLATION_TTL_MS,
+  type QuotaViolation,
+  quotaReasons,
+} from '../protocol/messages/quota-reasons.ts'
+import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
+import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'
+import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../protocol/poller/poll-status.ts'
+import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/store/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../settings/enrollment/schema.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ValidationResult } from '../detect/definitions/alerts/validation-result.ts'
+import type { ValidationResult } from '../protocol/alerts/validation-result.ts'
 import { formatTraceArguments, TRACE_CHECK } from '../settings/validations/saved-trace.ts'
 import type { ScheduledValidation } from '../settings/validations/schema.ts'
 

@@ -1,6 +1,6 @@
-import { draftToEvent } from '../detect/definitions/events/events.ts'
-import { clusterChangeToEvent } from '../detect/definitions/events/system-events.ts'
-import type { Event } from './channels/types.ts'
+import { draftToEvent } from '../protocol/events/events.ts'
+import { clusterChangeToEvent } from '../protocol/events/system-events.ts'
+import type { Event } from './channel.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 
 /** A period in which the store accepts no writes. `since` is in milliseconds since the epoch. */

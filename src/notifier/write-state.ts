@@ -1,10 +1,10 @@
+import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import {
   isRedisUnresponsive,
   isWriteOutage,
   type ServerStatus,
   serverStatuses,
-} from '../base/messages/server-status.ts'
-import type { ClusterView } from '../base/protocol/local-api.ts'
+} from '../protocol/messages/server-status.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { RedisInfo } from '../store/client/redis-info.ts'
 import { filterResponsiveReplicas } from '../store/client/replication.ts'

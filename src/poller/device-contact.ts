@@ -4,7 +4,7 @@ import {
   POLL_INTERVALS_MS,
   type PollStatus,
   type ReachOutcome,
-} from './definitions/poll-status.ts'
+} from '../protocol/poller/poll-status.ts'
 
 /** After a failure, polls start this far apart until the device answers or counts as unreachable. */
 const RETRY_INTERVAL_MS = 5000

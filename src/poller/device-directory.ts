@@ -1,16 +1,16 @@
 import type { z } from 'zod'
-import { describeLostSecret } from '../base/messages/lost-secrets.ts'
 import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
+import { describeLostSecret } from '../protocol/messages/lost-secrets.ts'
+import type { DeviceAssignment } from '../protocol/poller/poll-status.ts'
+import { describeHold } from '../protocol/values/held-device.ts'
 import { type Credential, credentialSchema, type Login } from '../settings/devices/credential.ts'
 import { toHeldDevice } from '../settings/devices/device-hold.ts'
-import { describeHold } from '../settings/devices/held-device.ts'
 import { findJumpCredential } from '../settings/devices/jump-credential.ts'
 import { type DeviceEndpoint, deviceSchema } from '../settings/devices/schema.ts'
 import { LOST_SECRET } from '../settings/framework/lost-secret.ts'
 import { readAssignments } from '../store/read/pollers.ts'
 import type { SecretStoreHandle } from '../store/secrets/records.ts'
 import { parseProfiles, readDeviceAndCredentialTexts } from '../store/settings/devices.ts'
-import type { DeviceAssignment } from './definitions/poll-status.ts'
 
 export interface AssignedDevice {
   readonly name: string

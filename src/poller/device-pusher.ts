@@ -9,11 +9,13 @@ import {
   isProgrammingError,
   type Logger,
 } from '../base/platform/log.ts'
-import { batchLineEncoders } from '../base/protocol/batch.ts'
-import { PROTOCOL_VERSION } from '../base/protocol/version.ts'
+import { VERSION } from '../base/version.ts'
 import type { DeviceSession, PollResult, PortCounters } from '../collect/driver.ts'
-import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
-import { isSampleInterfaceName } from '../stats/definitions/samples.ts'
+import { batchLineEncoders } from '../protocol/core/batch.ts'
+import { PROTOCOL_VERSION } from '../protocol/core/version.ts'
+import { POLL_INTERVALS_MS, type ReachOutcome } from '../protocol/poller/poll-status.ts'
+import { isSampleInterfaceName } from '../protocol/stats/samples.ts'
+import type { AgentReportedInfo } from '../protocol/store/read-model.ts'
 import {
   BatchRejectedError,
   IngestSession,
@@ -21,9 +23,7 @@ import {
   RetryLaterError,
 } from '../store/ingest/session.ts'
 import type { Row } from '../tables/core/table.ts'
-import { VERSION } from '../version.ts'
 import { findLoginStanding, type LoginStanding } from './commands/login-budget.ts'
-import { POLL_INTERVALS_MS, type ReachOutcome } from './definitions/poll-status.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import { DeviceSource } from './device-source.ts'
 import type { MasterHandle } from './master-link.ts'

@@ -15,10 +15,10 @@ import {
   type PollResult,
   type PollScope,
 } from '../collect/driver.ts'
-import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
+import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from '../protocol/poller/poll-status.ts'
+import type { AgentReportedInfo } from '../protocol/store/read-model.ts'
 import type { Row } from '../tables/core/table.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
-import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from './definitions/poll-status.ts'
 import { DeviceContact } from './device-contact.ts'
 import { DeviceTables, type TableSink } from './device-tables.ts'
 import { PollTimer } from './poll-timer.ts'

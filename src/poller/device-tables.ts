@@ -1,7 +1,8 @@
 import { CollectionHealth } from '../agent/collect/collection-health.ts'
 import type { RowSink } from '../agent/pipeline-interfaces.ts'
 import type { PollScope, TableReading } from '../collect/driver.ts'
-import type { AgentReportedInfo } from '../query/definitions/store-reader.ts'
+import { AWAITING_FIRST_POLL } from '../protocol/poller/poll-status.ts'
+import type { AgentReportedInfo } from '../protocol/store/read-model.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import { getTableTitle, tables } from '../tables/index.ts'
 import { connectionLimitTable, kernelLimitTable } from '../tables/l3/limit.ts'
@@ -10,7 +11,6 @@ import { retransmissionTable } from '../tables/l3/retransmission.ts'
 import { cableBalanceTable } from '../tables/link/cable-balance.ts'
 import { carrierTable } from '../tables/link/carrier.ts'
 import { linkTable } from '../tables/link/link.ts'
-import { AWAITING_FIRST_POLL } from './definitions/poll-status.ts'
 
 const WITHDRAWN_REASON = 'the device no longer provides it. If that is intended, add the device again'
 

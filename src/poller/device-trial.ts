@@ -1,18 +1,18 @@
 import { errorMessage } from '../base/platform/log.ts'
 import { truncatePrintable } from '../base/text/format/table.ts'
 import { LoginRefusedError, type PollResult } from '../collect/driver.ts'
+import { testProfiles } from '../collect/snmp/profile-report.ts'
 import { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
-import { testProfiles } from '../collect/snmp/profiles/report.ts'
+import { MAX_REASON_CHARS } from '../protocol/poller/poll-status.ts'
 import { isSnmpLogin } from '../settings/devices/credential.ts'
-import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
-import { runBoundedPoll } from './bounded-poll.ts'
-import { MAX_REASON_CHARS } from './definitions/poll-status.ts'
 import {
   type DeviceTestRequest,
   type DeviceTestResult,
   type ProfileReport,
   TEST_DEVICE_TIMEOUT_MS,
-} from './definitions/poller-api.ts'
+} from '../settings/devices/poller-api.ts'
+import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
+import { runBoundedPoll } from './bounded-poll.ts'
 import type { SessionOpener } from './drivers.ts'
 import { SnmpClient } from './snmp/client.ts'
 

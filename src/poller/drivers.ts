@@ -6,7 +6,7 @@ import {
   LoginWithheldError,
 } from '../collect/driver.ts'
 import type { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
-import { VENDORS } from '../collect/vendors/index.ts'
+import { VENDORS } from '../collect/vendor-list.ts'
 import type { Vendor } from '../collect/vendors/vendor.ts'
 import type { SnmpLogin } from '../settings/devices/credential.ts'
 import { isSnmpLogin, type Login } from '../settings/devices/credential.ts'

@@ -1,5 +1,5 @@
 import type { BatchQueue } from '../agent/pipeline-interfaces.ts'
-import type { Batch } from '../base/protocol/batch.ts'
+import type { Batch } from '../protocol/core/batch.ts'
 
 /** For scale, 100,000 routes are 18 MB. */
 const CAP_BYTES = 32 * 2 ** 20

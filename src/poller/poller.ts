@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Logger } from '../base/platform/log.ts'
-import { isReplicaStale } from '../base/protocol/heartbeat-timing.ts'
+import { isReplicaStale } from '../protocol/core/heartbeat-timing.ts'
 import type { LocalRedisConnection } from '../store/client/local-connection.ts'
 import { readDeviceReach, readPollers } from '../store/read/pollers.ts'
 import { LocalStoreReader, readAgentRecord } from '../store/read/reader.ts'

@@ -1,8 +1,8 @@
 import type { Server } from 'node:http'
-import { createJsonRpcServer, parseRpcRequest } from '../base/http/json-rpc-server.ts'
 import type { Logger } from '../base/platform/log.ts'
+import { createJsonRpcServer, parseRpcRequest } from '../http/json-rpc-server.ts'
+import { pollerProfileRoute, pollerRecordRoute, pollerTestRoute } from '../settings/devices/poller-routes.ts'
 import { recordDevice } from './commands/record-device.ts'
-import { pollerProfileRoute, pollerRecordRoute, pollerTestRoute } from './definitions/routes.ts'
 import { testDevice, testProfilesOnDevice } from './device-trial.ts'
 import type { DeviceDrivers } from './drivers.ts'
 

@@ -4,8 +4,8 @@ import {
   LoginRefusedError,
   LoginWithheldError,
 } from '../collect/driver.ts'
+import type { DeviceReach, ReachOutcome } from '../protocol/poller/poll-status.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
-import type { DeviceReach, ReachOutcome } from './definitions/poll-status.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import type { SessionOpener } from './drivers.ts'
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../base/platform/log.ts'
 import { toPrintable } from '../base/text/format/table.ts'
-import type { StatsStreamEntry } from './definitions/samples.ts'
+import type { StatsStreamEntry } from '../protocol/stats/samples.ts'
 
 /** A large switch has a few hundred physical interfaces. */
 export const MAX_INTERFACES_PER_HOST = 2000

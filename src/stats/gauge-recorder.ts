@@ -1,10 +1,10 @@
 import { requireServiceSecrets } from '../base/config/secrets.ts'
 import type { Logger } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
+import { SAMPLE_INTERVALS_MS } from '../protocol/stats/samples.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
 import { LatestSampleReader, readSampleTimes } from '../store/read/latest-samples.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
-import { SAMPLE_INTERVALS_MS } from './definitions/samples.ts'
 import { GAUGE_KINDS, type GaugeKind, type GaugeStore, type HostGaugeSample } from './gauge-store.ts'
 import { RejectionLog } from './rejection-log.ts'
 

@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { callRoute } from '../base/http/client/call-route.ts'
-import { fetchPeerAddresses } from '../base/http/client/peer-addresses.ts'
-import { ApiError, apiErrors } from '../base/messages/errors.ts'
-import { parseEntryTime } from '../base/protocol/entry-id.ts'
-import { relayStatsRoute } from '../query/definitions/relay-routes.ts'
+import { callRoute } from '../http/client/call-route.ts'
+import { fetchPeerAddresses } from '../http/client/peer-addresses.ts'
+import { parseEntryTime } from '../protocol/core/entry-id.ts'
+import { ApiError, apiErrors } from '../protocol/messages/errors.ts'
+import { relayStatsRoute } from '../protocol/query/relay-routes.ts'
 import type { StatsPeers, StoredSampleCounts } from './backfill.ts'
 import type { SampleTimeRange } from './sample-archive.ts'
 import type { StatsStore } from './store.ts'
@@ -17,7 +17,7 @@ const MAX_RANGE_MS = 24 * 3600 * 1000
 /** The response limit. It matches that of cts-auth, which relays the samples. */
 const MAX_RESPONSE_BYTES = 128_000_000
 
-/** cts-auth has already enforced the size limits on the peer's response (cluster/definitions/peer.ts). */
+/** cts-auth has already enforced the size limits on the peer's response (protocol/cluster/peer.ts). */
 const responseSchemas = {
   holding: z.object({
     counts: z.array(z.tuple([z.int(), z.int()])),

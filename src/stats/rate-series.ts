@@ -1,11 +1,11 @@
-import { ApiError, apiErrors } from '../base/messages/errors.ts'
+import { ApiError, apiErrors } from '../protocol/messages/errors.ts'
 import {
   type CounterSample,
   type CounterValues,
   computeCounterIncrease,
   mapCounters,
-} from './definitions/counter-increases.ts'
-import { SAMPLE_INTERVALS_MS } from './definitions/samples.ts'
+} from '../protocol/stats/counter-increases.ts'
+import { SAMPLE_INTERVALS_MS } from '../protocol/stats/samples.ts'
 import type { SampleTimeRange } from './sample-archive.ts'
 
 /** Samples further apart have a gap between them. Its traffic is known only in total, so it has no rate. */

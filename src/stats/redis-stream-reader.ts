@@ -1,11 +1,11 @@
 import { requireServiceSecrets } from '../base/config/secrets.ts'
 import { toSettledTime } from '../base/platform/clock.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
+import { parseStatsEntry, type StatsStreamEntry } from '../protocol/stats/samples.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../store/client/paging.ts'
 import { readOldestRetainedId, readReplicationId } from '../store/client/stream.ts'
 import { readSettledTime } from '../store/read/store-clock.ts'
-import { parseStatsEntry, type StatsStreamEntry } from './definitions/samples.ts'
 
 /** For switches with 54 ports, this is 2,700 points. */
 const MAX_ENTRIES_PER_READ = 50

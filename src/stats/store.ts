@@ -1,5 +1,5 @@
-import type { CounterSample, CounterValues } from './definitions/counter-increases.ts'
-import type { StatsStreamEntry } from './definitions/samples.ts'
+import type { CounterSample, CounterValues } from '../protocol/stats/counter-increases.ts'
+import type { StatsStreamEntry } from '../protocol/stats/samples.ts'
 import type { GaugeStore } from './gauge-store.ts'
 import type { InterfaceFilter, InterfaceKey, SampleArchive, SampleTimeRange } from './sample-archive.ts'
 

@@ -1,5 +1,5 @@
 import type { Logger } from '../base/platform/log.ts'
-import { isEntryBefore, parseEntryTime } from '../base/protocol/entry-id.ts'
+import { isEntryBefore, parseEntryTime } from '../protocol/core/entry-id.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import type { StatsStreamReader } from './redis-stream-reader.ts'
 import { RejectionLog } from './rejection-log.ts'

@@ -6,9 +6,9 @@ import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { parseJsonWithSchema } from '../base/messages/schemas.ts'
 import { listDirectory, openUntrustedFile } from '../base/platform/files.ts'
 import { requireSupportedVersion } from '../base/platform/storage-format.ts'
+import { parseJsonWithSchema } from '../protocol/values/schemas.ts'
 
 const MAX_MANIFEST_BYTES = 4 * 2 ** 20
 const CHAIN_NAME = /^([0-9a-f]{16})_([0-9a-f]{16})_(\d+)$/

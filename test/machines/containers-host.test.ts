@@ -5,7 +5,7 @@ import { ensureComposeV2 } from '../../lab/containers/compose-v2.ts'
 import { DOCKER_CLIENT, findEngineBlocker } from '../../lab/containers/engine.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { Machine } from '../../lab/machines/machine.ts'
-import { VERSION } from '../../src/version.ts'
+import { VERSION } from '../../src/base/version.ts'
 import { skip } from '../setup/skip.ts'
 import {
   CONTAINER_FILES,

@@ -4,7 +4,7 @@ import { buildCommit } from '../../lab/cluster/commit-build.ts'
 import { spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { findEngineBlocker } from '../../lab/containers/engine.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
-import { VERSION } from '../../src/version.ts'
+import { VERSION } from '../../src/base/version.ts'
 import { skip } from '../setup/skip.ts'
 import {
   CONTAINER_FILES,

@@ -7,7 +7,7 @@ import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-ima
 import { EXTERNAL_HOST, MachineSet } from '../../lab/machines/machine-set.ts'
 import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { ensureCondaFile } from '../../lab/util/conda.ts'
-import { VERSION } from '../../src/version.ts'
+import { VERSION } from '../../src/base/version.ts'
 import { skip } from '../setup/skip.ts'
 import { expectSuccess } from '../support/containers.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { LabNetwork } from '../../lab/cluster/netns.ts'
 import { ensureKubernetesProgram } from '../../lab/kubernetes/programs.ts'
 import { endChild } from '../../lab/util/child.ts'
-import { VERSION } from '../../src/version.ts'
+import { VERSION } from '../../src/base/version.ts'
 import { CHART } from '../support/helm.ts'
 import { until } from '../support/until.ts'
 

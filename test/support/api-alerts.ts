@@ -1,8 +1,4 @@
-import type {
-  AlertsResponse,
-  ApiAlert,
-  ApiCondition,
-} from '../../src/detect/definitions/alerts/api-alerts.ts'
+import type { AlertsResponse, ApiAlert, ApiCondition } from '../../src/protocol/alerts/api-alerts.ts'
 
 /* Builders for the response of /api/v1/alerts, as the console reads it. */
 

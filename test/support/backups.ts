@@ -13,7 +13,7 @@ import {
   parseBatchPayload,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../src/base/protocol/batch.ts'
+} from '../../src/protocol/core/batch.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'

@@ -8,7 +8,7 @@ import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { unpackChrony } from '../../lab/fabric/chrony.ts'
 import { forwardPorts } from '../../lab/fabric/port-forward.ts'
 import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../lab/util/cleanup.ts'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
 import { until } from './until.ts'
 import { asUser, type User } from './user.ts'
 

@@ -5,8 +5,8 @@ import {
   type DeviceTestRequest,
   type DeviceTestResult,
   deviceTestRequestSchema,
-} from '../../src/poller/definitions/poller-api.ts'
-import { pollerTestRoute } from '../../src/poller/definitions/routes.ts'
+} from '../../src/settings/devices/poller-api.ts'
+import { pollerTestRoute } from '../../src/settings/devices/poller-routes.ts'
 
 /** A fake of netq-poller's socket. It contacts nothing, and answers from `results`, by address. */
 export async function startFakePoller(socket: string) {

@@ -1,7 +1,7 @@
 /** The rules that kube-proxy 1.34 wrote for a node, as the agent's scripts print them. */
 import { readFileSync } from 'node:fs'
-import { linuxKubeServiceTable } from '../../src/collect/linux/filter/kube-proxy/kube-service.ts'
 import { condenseKubeRules } from '../../src/collect/linux/filter/kube-proxy/output.ts'
+import { linuxKubeServiceTable } from '../../src/collect/linux/filter/kube-service.ts'
 import { linuxRulesetTable } from '../../src/collect/linux/filter/ruleset.ts'
 import type { Row } from '../../src/tables/core/table.ts'
 

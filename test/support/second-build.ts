@@ -14,7 +14,7 @@ export function buildOtherVersion(folder: string, version: string): string[] {
   cpSync(root, folder, { recursive: true, filter: (path) => !EXCLUDED.includes(basename(path)) })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   change(join(folder, 'package.json'), /"version": "[^"]+"/, `"version": "${version}"`)
-  change(join(folder, 'src/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)
+  change(join(folder, 'src/base/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)
   change(join(folder, 'src/cluster/redis/config.ts'), /tcp-keepalive 30/, 'tcp-keepalive 31')
   change(join(folder, 'packaging/netq-agent/netq.yml'), /$/, '# One more line.\n')
   cpSync(join(root, 'dist/docs'), join(folder, 'dist/docs'), { recursive: true })

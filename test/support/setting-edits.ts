@@ -1,9 +1,9 @@
 /** Writes settings to a store as a master without replicas does. */
 
 import type { Redis } from 'ioredis'
-import type { MasterForwardDeps } from '../../src/cluster/api/core/forward-to-master.ts'
-import type { ConfigurationEdit, RecordWrite } from '../../src/settings/framework/configuration-edit.ts'
-import type { EditContext } from '../../src/settings/framework/server/section.ts'
+import type { MasterForwardDeps } from '../../src/admin/core/forward-to-master.ts'
+import type { EditContext } from '../../src/admin/settings/framework/section.ts'
+import type { ConfigurationEdit, RecordWrite } from '../../src/settings/configuration-edit.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
 import type { startStore } from './redis.ts'
 

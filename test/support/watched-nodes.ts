@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LabNode } from '../../lab/fabric/node.ts'
-import type { LabNodeRef } from '../../src/agent/watch/nodes/lab-node.ts'
+import type { LabNodeRef } from '../../src/watch/nodes/lab-node.ts'
 
 const START_FRR = `install -d -o frr -g frr /run/frr
 /usr/lib/frr/zebra -d -P 0 -f /etc/frr.conf && /usr/lib/frr/bgpd -d -P 0 -f /etc/frr.conf`

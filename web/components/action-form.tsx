@@ -5,7 +5,7 @@ import type {
   AdminActionResult,
   AdminActionStep,
   FieldValues,
-} from '../../src/console/definitions/console-api.ts'
+} from '../../src/protocol/console/console-api.ts'
 import { runAdminAction, useCompletions } from '../lib/command-client.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
 import { useInitialFocus } from '../lib/use-initial-focus.ts'

@@ -1,5 +1,5 @@
 import { formatAge } from '../../src/base/text/format/duration.ts'
-import { type ApiAlert, isOpen, isSevere } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, isOpen, isSevere } from '../../src/protocol/alerts/api-alerts.ts'
 import { describeVictims } from '../lib/alert-victims.ts'
 import { useReferenceTime } from '../lib/time.ts'
 import { AcknowledgeForm } from '../pages/alerts/acknowledge.tsx'

@@ -1,5 +1,5 @@
 import { pluralize } from '../../src/base/text/format/plurals-and-periods.ts'
-import { toRestPath } from '../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../src/protocol/query/routes.ts'
 import { useLocation } from '../lib/router.ts'
 import { useQuery } from '../lib/use-query.ts'
 import { PageLink } from './common.tsx'

@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import { pluralize } from '../../src/base/text/format/plurals-and-periods.ts'
-import { type ApiAlert, isOutdated } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, isOutdated } from '../../src/protocol/alerts/api-alerts.ts'
 import { type AlertSubject, findExplainingAlerts } from '../lib/alert-subjects.ts'
 import { useAlerts } from '../pages/alerts/use-alerts.tsx'
 import { AlertDescription, getAlertLevel } from './alert-list.tsx'

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks'
-import { countAlerts } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import { countAlerts } from '../../src/protocol/alerts/api-alerts.ts'
 import { useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import type { PageEntry, Section } from '../lib/sections.ts'

@@ -1,15 +1,15 @@
 /** Finds the open alerts that explain a node, a port, a link, an address, a path or a flow. */
 
 import { clearHostBits, parseTypedIp } from '../../src/base/text/net/typed-address.ts'
-import { addUnlistedVictims } from '../../src/detect/definitions/alerts/alert-losses.ts'
+import { addUnlistedVictims } from '../../src/protocol/alerts/alert-losses.ts'
 import {
   type ApiAlert,
   type ApiCondition,
   type ApiLoss,
   isAboutNode,
   isOpen,
-} from '../../src/detect/definitions/alerts/api-alerts.ts'
-import { isInternet, type PortName, UNNAMED_FLOWS } from '../../src/detect/definitions/alerts/diagnosis.ts'
+} from '../../src/protocol/alerts/api-alerts.ts'
+import { isInternet, type PortName, UNNAMED_FLOWS } from '../../src/protocol/alerts/diagnosis.ts'
 
 /** An end of a path, by all that is known about it. */
 export interface PathEnd {

@@ -1,5 +1,5 @@
 import { formatNames } from '../../src/base/text/format/names.ts'
-import type { ApiAlert } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import type { ApiAlert } from '../../src/protocol/alerts/api-alerts.ts'
 
 const MAX_NAMED_VICTIMS = 2
 

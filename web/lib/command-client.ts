@@ -7,12 +7,12 @@ import type {
   CommandOutputChunk,
   ConsoleCommandRequest,
   ConsoleCompletion,
-} from '../../src/console/definitions/console-api.ts'
+} from '../../src/protocol/console/console-api.ts'
 import {
   consoleActionRoute,
   consoleCommandRoute,
   consoleCompletionRoute,
-} from '../../src/console/definitions/routes.ts'
+} from '../../src/protocol/console/routes.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
 const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'

@@ -1,4 +1,4 @@
-import { MANUAL_PATH } from '../../src/console/definitions/console-api.ts'
+import { MANUAL_PATH } from '../../src/protocol/console/console-api.ts'
 
 /** The page of the manual for each page of the console. A test requires an entry for each one. */
 export const GUIDES_BY_PAGE: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Decides which notes of a REST response the console shows, and how. Unknown codes are warnings. */
 
-import type { ApiNote } from '../../src/detect/definitions/alerts/api-alerts.ts'
+import type { ApiNote } from '../../src/protocol/alerts/api-alerts.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
 type Facts = Readonly<Record<string, unknown>>

@@ -1,5 +1,5 @@
 import { formatIsoSeconds } from '../../src/base/text/parse/time.ts'
-import { openApiRoute } from '../../src/query/definitions/routes.ts'
+import { openApiRoute } from '../../src/protocol/query/routes.ts'
 import { type FetchError, useFetch } from './api.ts'
 import { resolveSelectedTime, type UrlParams } from './router.ts'
 import { describeFields, type FieldSchemas, type Schema } from './table/columns.ts'

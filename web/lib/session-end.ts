@@ -1,9 +1,9 @@
 /** Leaves nothing of a user in the browser when their session ends, in this tab and in the others. */
 import { render } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
-import type { ConsoleSession } from '../../src/console/definitions/console-api.ts'
-import { LOGOUT_COOKIE } from '../../src/console/definitions/logout.ts'
-import { consoleSessionRoute } from '../../src/console/definitions/routes.ts'
+import type { ConsoleSession } from '../../src/protocol/console/console-api.ts'
+import { LOGOUT_COOKIE } from '../../src/protocol/console/logout.ts'
+import { consoleSessionRoute } from '../../src/protocol/console/routes.ts'
 import { fetchConsoleJson } from './api.ts'
 
 /** A page that does not poll would otherwise stay on the screen after its session has ended. */

@@ -1,6 +1,6 @@
 import { formatEndpoint } from '../../src/base/text/net/endpoint.ts'
-import { CONSOLE_PORT } from '../../src/console/definitions/console-api.ts'
-import { SITE_FAILURES, type SiteStatus } from '../../src/settings/sites/failure.ts'
+import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
+import { SITE_FAILURES, type SiteStatus } from '../../src/protocol/values/site-failures.ts'
 import type { ApiResponse } from './api-rows.ts'
 
 /** The response to a query with the parameter `site`. */

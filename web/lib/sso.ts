@@ -1,9 +1,5 @@
-import type {
-  ConsoleSession,
-  SsoSession,
-  SsoStartRequest,
-} from '../../src/console/definitions/console-api.ts'
-import { consoleSsoFinishRoute, consoleSsoStartRoute } from '../../src/console/definitions/routes.ts'
+import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/protocol/console/console-api.ts'
+import { consoleSsoFinishRoute, consoleSsoStartRoute } from '../../src/protocol/console/routes.ts'
 import { fetchConsoleJson } from './api.ts'
 
 /** Keeps the page of this tab through a login that fails. */

@@ -1,7 +1,7 @@
 /** Asks the server about times: only it knows the snapshots, and where its history starts. */
 
 import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/base/text/parse/time.ts'
-import { toRestPath } from '../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../src/protocol/query/routes.ts'
 import { type FetchError, fetchConsoleJson } from './api.ts'
 import { type ApiResponse, getResponseTime } from './api-rows.ts'
 import { buildUrl } from './router.ts'

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { AdminActionStep } from '../../src/console/definitions/console-api.ts'
-import type { SilenceJson } from '../../src/notifier/definitions/silence.ts'
+import type { AdminActionStep } from '../../src/protocol/console/console-api.ts'
+import type { SilenceJson } from '../../src/protocol/notifier/silence.ts'
 import { runAdminAction } from './command-client.ts'
 
 interface AddedSilence {

@@ -1,5 +1,5 @@
-import type { SilenceJson } from '../../src/notifier/definitions/silence.ts'
-import { toRestPath } from '../../src/query/definitions/routes.ts'
+import type { SilenceJson } from '../../src/protocol/notifier/silence.ts'
+import { toRestPath } from '../../src/protocol/query/routes.ts'
 import { useLocation } from './router.ts'
 import { useQuery } from './use-query.ts'
 

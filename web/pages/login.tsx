@@ -3,8 +3,8 @@ import type {
   ConsoleLoginMethods,
   ConsoleSession,
   LoginDialog,
-} from '../../src/console/definitions/console-api.ts'
-import { consoleLoginMethodsRoute, consoleSessionRoute } from '../../src/console/definitions/routes.ts'
+} from '../../src/protocol/console/console-api.ts'
+import { consoleLoginMethodsRoute, consoleSessionRoute } from '../../src/protocol/console/routes.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { HelpLink } from '../components/help-link.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { EXIT_STATUS } from '../../src/base/messages/exit-status.ts'
 import { colorize } from '../../src/base/text/format/color.ts'
 import { wrapText } from '../../src/base/text/format/wrap.ts'
+import { EXIT_STATUS } from '../../src/protocol/messages/exit-status.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { fetchCompletions, runConsoleCommand } from '../lib/command-client.ts'
 import { useLocation } from '../lib/router.ts'

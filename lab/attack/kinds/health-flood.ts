@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { HEALTH_PORT } from '../../../src/base/protocol/local-api.ts'
+import { HEALTH_PORT } from '../../../src/protocol/cluster/local-api.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** Connections per server, just below the per-address limit of 32. */

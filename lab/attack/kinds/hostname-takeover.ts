@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
+import { PROTOCOL_VERSION } from '../../../src/protocol/core/version.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 

@@ -1,5 +1,5 @@
-import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
-import { LIMIT_DEFINITIONS } from '../../../src/settings/limits/schema.ts'
+import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
+import { LIMIT_DEFINITIONS } from '../../../src/protocol/values/limits.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 

@@ -1,4 +1,4 @@
-import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 

@@ -1,6 +1,6 @@
 import { Agent, request } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
-import { QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../../src/protocol/cluster/local-api.ts'
 import { LAB_READER_HEADERS } from '../../cluster/lab-reader.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 

@@ -1,5 +1,5 @@
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-api.ts'
-import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/protocol/cluster/local-api.ts'
+import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** Above the connection limit of each port. */

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
-import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
+import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { listLocalAddresses } from '../../../src/cluster/peers/local-address.ts'
-import type { OutageJson } from '../../../src/detect/definitions/outages/outage-json.ts'
+import type { OutageJson } from '../../../src/protocol/outages/outage-json.ts'
 import { LabCluster } from '../../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../../cluster/form.ts'
 import { until } from '../../util/until.ts'

@@ -11,8 +11,8 @@ import {
   isRowChange,
   parseBatchPayload,
   parseLogEntry,
-} from '../../../src/base/protocol/batch.ts'
-import { parseEntryTime } from '../../../src/base/protocol/entry-id.ts'
+} from '../../../src/protocol/core/batch.ts'
+import { parseEntryTime } from '../../../src/protocol/core/entry-id.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { openAdminConnection } from '../../cluster/admin-connection.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { OutageJson } from '../../../src/detect/definitions/outages/outage-json.ts'
+import type { OutageJson } from '../../../src/protocol/outages/outage-json.ts'
 import type { LabCluster } from '../../cluster/cluster.ts'
 import { expectSuccess } from '../../cluster/form.ts'
 import type { LabServer } from '../../cluster/server.ts'

@@ -1,5 +1,5 @@
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { parseBatchPayload } from '../../../src/base/protocol/batch.ts'
+import { parseBatchPayload } from '../../../src/protocol/core/batch.ts'
 import { until } from '../../util/until.ts'
 import { AgentJournal, monotonicMs } from '../../verify/agent-journal.ts'
 import {

@@ -1,5 +1,5 @@
-import { callDaemon } from '../../../src/base/http/client/rpc-client.ts'
 import { readIfRegularFile } from '../../../src/base/platform/files.ts'
+import { callDaemon } from '../../../src/http/client/rpc-client.ts'
 import type { LabServer } from '../../cluster/server.ts'
 
 /** Time allowed for the servers to converge after the last fault is healed. */

@@ -1,4 +1,4 @@
-import { STABLE_MS } from '../../../src/detect/definitions/alerts/timing.ts'
+import { STABLE_MS } from '../../../src/protocol/alerts/timing.ts'
 import { PROMISE_MS } from './tally.ts'
 
 /** A port's page is due once it has been down for STABLE_MS. */

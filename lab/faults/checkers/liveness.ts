@@ -1,4 +1,4 @@
-import { callDaemon } from '../../../src/base/http/client/rpc-client.ts'
+import { callDaemon } from '../../../src/http/client/rpc-client.ts'
 import { type Acknowledgement, monotonicMs } from '../../verify/agent-journal.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 

@@ -1,4 +1,4 @@
-import type { ClusterHealth } from '../../../src/cluster/definitions/health.ts'
+import type { ClusterHealth } from '../../../src/protocol/cluster/health.ts'
 
 /** The output of `netq config ts check json` on one server. */
 export interface StatusView extends Pick<ClusterHealth, 'state'> {

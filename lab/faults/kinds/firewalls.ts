@@ -1,4 +1,4 @@
-import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
+import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { findMajorityMaster } from '../checkers/convergence.ts'
 import type { Impairment } from '../checkers/naming.ts'

@@ -6,7 +6,7 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
-import { parseBatchPayload } from '../../../src/base/protocol/batch.ts'
+import { parseBatchPayload } from '../../../src/protocol/core/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createSyntheticAgent, FINE_GRAINED, SHORT_SEGMENTS } from '../../cluster/synthetic-agent.ts'
 import type { AgentSettings } from './agent-settings.ts'

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
-import type { Batch } from '../../../src/base/protocol/batch.ts'
+import type { Batch } from '../../../src/protocol/core/batch.ts'
 import { type JournalEntry, monotonicMs } from '../../verify/agent-journal.ts'
 
 /*

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
-import { type Batch, batchLineEncoders } from '../../../src/base/protocol/batch.ts'
+import { type Batch, batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'

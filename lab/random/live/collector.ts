@@ -1,10 +1,10 @@
-import { type Collection, SnapshotCollector } from '../../../src/agent/watch/nodes/snapshot-collector.ts'
 import { linuxContainerdTable } from '../../../src/collect/linux/host/containerd.ts'
 import { linuxDockerTables } from '../../../src/collect/linux/host/docker.ts'
 import { linuxInventoryTables } from '../../../src/collect/linux/host/inventory.ts'
 import { linuxNtpTable } from '../../../src/collect/linux/host/ntp.ts'
 import { linuxSensorsTable } from '../../../src/collect/linux/host/sensors.ts'
 import { linuxTables } from '../../../src/collect/linux/index.ts'
+import { type Collection, SnapshotCollector } from '../../../src/watch/nodes/snapshot-collector.ts'
 
 /** These describe the machine that runs the lab, and not the node. */
 const MACHINE_TABLES = [

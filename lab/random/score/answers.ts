@@ -1,6 +1,6 @@
 /** netq's answers, from the JSON of its commands. Only released keys are used, so the model may change. */
 
-import type { OutageJson } from '../../../src/detect/definitions/outages/outage-json.ts'
+import type { OutageJson } from '../../../src/protocol/outages/outage-json.ts'
 import { PROBE_PORT, type Probe, parseProbe } from '../recording.ts'
 
 /** These are right to fail here: there is one server, no time daemon, and not every node has an agent. */

@@ -1,7 +1,7 @@
 /** Compares netq's answers with the packets. Each function returns what is wrong, if anything. */
 
 import { containsSubnet, parsePrefix } from '../../../src/base/text/net/ip.ts'
-import type { OutageJson } from '../../../src/detect/definitions/outages/outage-json.ts'
+import type { OutageJson } from '../../../src/protocol/outages/outage-json.ts'
 import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
 import { type Failure, HIDDEN_ROUTER } from './outcome.ts'

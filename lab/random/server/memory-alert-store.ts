@@ -1,6 +1,6 @@
-import type { AlertCheckpoint } from '../../../src/detect/alerts/alert-store.ts'
-import type { AlertEngineStore } from '../../../src/detect/alerts/engine.ts'
-import type { AlertingStatus, AlertMember } from '../../../src/detect/definitions/alerts/alert.ts'
+import type { AlertCheckpoint } from '../../../src/alerts/alert-store.ts'
+import type { AlertEngineStore } from '../../../src/alerts/engine.ts'
+import type { AlertingStatus, AlertMember } from '../../../src/protocol/alerts/alert.ts'
 import type { MemoryStore } from './memory-store.ts'
 
 /** A fake of the alert engine's Redis, with the settings of a new cluster. */

@@ -1,25 +1,26 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import {
-  batchLineEncoders,
-  type ChangeLogEntry,
-  parseBatchLine,
-  type StoredRowText,
-} from '../../../src/base/protocol/batch.ts'
-import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
-import {
-  BASELINE_REVISION_KEY,
-  BASELINE_SERIES,
-  type BaselineEdit,
-  type BaselineRows,
-} from '../../../src/detect/definitions/baseline.ts'
+import { VERSION } from '../../../src/base/version.ts'
 import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
 import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../src/history/maintenance/time-retention.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
+import {
+  BASELINE_REVISION_KEY,
+  BASELINE_SERIES,
+  type BaselineEdit,
+  type BaselineRows,
+} from '../../../src/protocol/checks/baseline.ts'
+import {
+  batchLineEncoders,
+  type ChangeLogEntry,
+  parseBatchLine,
+  type StoredRowText,
+} from '../../../src/protocol/core/batch.ts'
+import { PROTOCOL_VERSION } from '../../../src/protocol/core/version.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -28,10 +29,9 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/query/definitions/store-reader.ts'
+} from '../../../src/protocol/store/read-model.ts'
 import { toRowPages } from '../../../src/store/read/row-pages.ts'
 import type { StoredRow } from '../../../src/tables/core/table.ts'
-import { VERSION } from '../../../src/version.ts'
 import type { AgentReport } from '../recording.ts'
 
 /** The agents and their first rows are this old, so that none counts as a recent change. */

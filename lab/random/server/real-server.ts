@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ChangeJson } from '../../../src/detect/definitions/change-gate/change.ts'
-import { ANY_TABLE } from '../../../src/detect/definitions/change-gate/patterns.ts'
+import type { ChangeJson } from '../../../src/protocol/change-gate/change.ts'
+import { ANY_TABLE } from '../../../src/protocol/change-gate/patterns.ts'
 import { DesignServer } from '../../designs/server.ts'
 import type { LiveNetwork } from '../live/live-network.ts'
 import type { GateAnswer, ScoredServer } from '../score/answers.ts'

@@ -1,6 +1,6 @@
 /** Lets netq watch the TCP connections of a trial. */
 
-import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { socketTable } from '../../../src/tables/host/socket.ts'
 import { PROBE_PORT, type Probe, parseProbe, type Trial } from '../recording.ts'

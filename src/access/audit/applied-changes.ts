@@ -1,5 +1,5 @@
+import type { AuditArguments } from '../../protocol/access/audit-events.ts'
 import type { ObjectChange } from '../../settings/framework/configuration.ts'
-import type { AuditArguments } from '../definitions/audit-events.ts'
 import { maskArguments } from './mask-arguments.ts'
 import { MAX_LIST_CHARS } from './recorder.ts'
 

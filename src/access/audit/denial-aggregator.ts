@@ -1,4 +1,4 @@
-import type { AuditEvent } from '../definitions/audit-events.ts'
+import type { AuditEvent } from '../../protocol/access/audit-events.ts'
 
 const WINDOW_MS = 60_000
 /** Kinds of denial that are told apart in one window. */

@@ -4,7 +4,7 @@ import { attempt } from '../../base/attempt.ts'
 import { readUserName } from '../../base/platform/accounts.ts'
 import type { PeerCredentials } from '../../base/platform/native/ffi.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { AuditActor } from '../definitions/audit-events.ts'
+import type { AuditActor } from '../../protocol/access/audit-events.ts'
 
 /** The kernel's login UID of a process that does not descend from a login. */
 const UNSET_LOGIN_UID = '4294967295'

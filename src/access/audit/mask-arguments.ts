@@ -1,6 +1,6 @@
 import { parseJumpHost } from '../../base/text/net/jump-host.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
-import type { AuditArguments } from '../definitions/audit-events.ts'
+import type { AuditArguments } from '../../protocol/access/audit-events.ts'
 
 const HIDDEN = '(hidden)'
 const MAX_DEPTH = 3

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import type { AuditActor } from '../definitions/audit-events.ts'
+import type { AuditActor } from '../../protocol/access/audit-events.ts'
 
 const actors = new WeakMap<FastifyRequest, AuditActor>()
 

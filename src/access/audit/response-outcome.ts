@@ -1,14 +1,14 @@
 import { PassThrough, Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { HTTP_RETRY_STATUS } from '../../base/messages/problem.ts'
-import type { ProgressStep } from '../../base/messages/progress.ts'
+import { parseJsonObject } from '../../base/text/parse/json.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
-} from '../../base/protocol/local-api.ts'
-import { parseJsonObject } from '../../base/text/parse/json.ts'
+} from '../../protocol/cluster/local-api.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { HTTP_RETRY_STATUS } from '../../protocol/messages/problem.ts'
+import type { ProgressStep } from '../../protocol/messages/progress.ts'
 import type { CommandOutcome } from './recorder.ts'
 
 /** These steps follow the one that says what went wrong. */

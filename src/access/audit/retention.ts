@@ -1,9 +1,9 @@
-import { parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { resolveLimits } from '../../settings/limits/schema.ts'
+import { AUDIT_CATEGORIES, type AuditCategory } from '../../protocol/access/audit-events.ts'
+import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import { resolveLimits } from '../../protocol/values/limits.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAuditPage, readLimitsWithAuditDays } from '../../store/read/audit-log.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
-import { AUDIT_CATEGORIES, type AuditCategory } from '../definitions/audit-events.ts'
 
 const DAY_MS = 86_400_000
 const LEADING_PAGE_ENTRIES = 100

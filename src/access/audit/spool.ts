@@ -1,10 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
 import { quarantineFile, readFileIfExists, replaceFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
-import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../definitions/audit.ts'
-import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../definitions/audit-events.ts'
+import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../../protocol/access/audit.ts'
+import {
+  type AuditCategory,
+  type AuditEntry,
+  classifyAuditEntry,
+} from '../../protocol/access/audit-events.ts'
+import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
 
 /** The file is rewritten for each entry, so it has to stay small. */
 const MAX_SPOOLED_ENTRIES: Readonly<Record<AuditCategory, number>> = {

@@ -1,9 +1,9 @@
 import { errorMessage, isProgrammingError, type Logger } from '../../base/platform/log.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
-import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
+import { AUDIT_CATEGORIES } from '../../protocol/access/audit-events.ts'
+import type { AuditSyslog } from '../../protocol/access/audit-syslog.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type AuditState, readAuditPage, readAuditState } from '../../store/read/audit-log.ts'
-import { AUDIT_CATEGORIES } from '../definitions/audit-events.ts'
 import { sendAuditEntries } from './syslog-sender.ts'
 
 const RETRY_INTERVAL_MS = 1000

@@ -5,14 +5,14 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { checkServerIdentity, connect as connectTls } from 'node:tls'
 import { frameSyslogMessage, UdpSyslogChannel } from '../../notifier/channels/syslog.ts'
 import { encodeSyslogMessage } from '../../notifier/channels/syslog-format.ts'
-import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
 import {
   type AuditEntry,
   formatAuditAction,
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../definitions/audit-events.ts'
+} from '../../protocol/access/audit-events.ts'
+import type { AuditSyslog } from '../../protocol/access/audit-syslog.ts'
 
 const TIMEOUT_MS = 10_000
 const MIN_LINGER_MS = 200

@@ -1,7 +1,5 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP, type Socket } from 'node:net'
-import { createReaderRefusal } from '../../base/http/reader-refusal.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import {
   isOperator,
   isReader,
@@ -13,11 +11,13 @@ import type { Logger } from '../../base/platform/log.ts'
 import type { PeerCredentials } from '../../base/platform/native/ffi.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { normalizeIp } from '../../base/text/net/ip.ts'
-import { addServersRoute, rotateKeyRoute } from '../../cluster/definitions/routes.ts'
+import { createReaderRefusal } from '../../http/reader-refusal.ts'
+import type { AuditActor } from '../../protocol/access/audit-events.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../protocol/access/login.ts'
+import { addServersRoute, rotateKeyRoute } from '../../protocol/cluster/routes.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { hasRole, isSsoUser, type UserRole } from '../../protocol/values/roles.ts'
 import { identifyLocalActor } from '../audit/local-actor.ts'
-import type { AuditActor } from '../definitions/audit-events.ts'
-import { CLIENT_ADDRESS_HEADER } from '../definitions/login.ts'
-import { hasRole, isSsoUser, type UserRole } from '../definitions/roles.ts'
 import { fetchAccountRole } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 

@@ -10,8 +10,8 @@ import type {
   AccountStatus,
   PamLoginStep,
   PamRequest,
-} from '../definitions/pam-helper.ts'
-import type { UserRole } from '../definitions/roles.ts'
+} from '../../protocol/access/pam-helper.ts'
+import type { UserRole } from '../../protocol/values/roles.ts'
 
 /** A directory service may be slow, but the user has given up by this time. */
 const PAM_TIMEOUT_MS = 20_000

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { z } from 'zod'
-import { optionalField, parseJsonWithSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
 import { replaceFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { readVersionedFile } from '../../base/platform/versioned-files.ts'
-import { revokedSession } from '../../cluster/definitions/server-report.ts'
+import { revokedSession } from '../../protocol/cluster/server-report.ts'
+import { optionalField, parseJsonWithSchema, type SchemaOutput } from '../../protocol/values/schemas.ts'
 
 const watchedSession = z.object({
   id: z.string(),

@@ -1,8 +1,8 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { toSettledTime } from '../../base/platform/clock.ts'
-import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../cluster/definitions/server-report.ts'
-import { SESSION_END_MESSAGES, type SessionEndReason } from '../../console/definitions/console-api.ts'
-import type { UserRole } from '../definitions/roles.ts'
+import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../protocol/cluster/server-report.ts'
+import { SESSION_END_MESSAGES, type SessionEndReason } from '../../protocol/console/console-api.ts'
+import type { UserRole } from '../../protocol/values/roles.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000

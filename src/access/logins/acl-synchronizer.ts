@@ -7,11 +7,11 @@ import {
   listPasswordHashes,
 } from '../../cluster/redis/acl.ts'
 import { readUser } from '../../cluster/redis/live-credentials.ts'
+import { AGENT_USER_PREFIX } from '../../protocol/access/agent-login.ts'
 import { POLLER_USER } from '../../store/client/constants.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLoginRevision, readLogins } from '../../store/settings/logins.ts'
-import { AGENT_USER_PREFIX } from '../definitions/agent-login.ts'
 
 const RETRY_INTERVAL_MS = 500
 /** Redis needs 0.2 ms to create and save a user, and serves no client meanwhile. */

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { RedisReport } from '../../cluster/definitions/server-report.ts'
+import type { RedisReport } from '../../protocol/cluster/server-report.ts'
 
 /** An anonymous client can neither write nor publish, so nothing announces its request. */
 const POLL_INTERVAL_MS = 250

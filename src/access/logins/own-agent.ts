@@ -2,12 +2,12 @@ import { hash } from 'node:crypto'
 import { readIfRegularFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
-import { formatServerHost, parseServerHosts, type ServerHost } from '../../cluster/definitions/server-host.ts'
+import type { LoginEdit, LoginEditResult } from '../../protocol/access/agent-login.ts'
+import { REVOKED_OWNER } from '../../protocol/access/agent-login.ts'
+import type { AuditEvent } from '../../protocol/access/audit-events.ts'
+import { parseNodeHostname } from '../../protocol/access/read-access.ts'
+import { formatServerHost, parseServerHosts, type ServerHost } from '../../protocol/cluster/server-host.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import type { LoginEdit, LoginEditResult } from '../definitions/agent-login.ts'
-import { REVOKED_OWNER } from '../definitions/agent-login.ts'
-import type { AuditEvent } from '../definitions/audit-events.ts'
-import { parseNodeHostname } from '../definitions/read-access.ts'
 
 export interface OwnAgentDeps {
   readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken' | 'agentStatus' | 'nodeIdentity'>

@@ -1,4 +1,4 @@
-import { parseServerHosts } from '../../cluster/definitions/server-host.ts'
+import { parseServerHosts } from '../../protocol/cluster/server-host.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { Membership } from './own-agent.ts'
 

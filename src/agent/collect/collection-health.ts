@@ -1,10 +1,10 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { MAX_REPORTED_LABEL_BYTES } from '../../base/text/net/labels.ts'
-import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
-import { NOT_COLLECTED_YET } from '../../query/definitions/store-reader.ts'
+import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
+import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import { NOT_COLLECTED_YET } from '../../protocol/store/read-model.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 
 /** Budget for the unreadable tables. The store accepts 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES

@@ -1,6 +1,6 @@
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
+import { describeUnseenSubject } from '../../protocol/agent/missing-tools.ts'
 import type { SourceSubject, TableSource } from '../../tables/core/source-definitions.ts'
-import { describeUnseenSubject } from '../definitions/missing-tools.ts'
 import type { SourceReadResult } from '../sources/exec.ts'
 import type { NodeAccess } from '../sources/node-access.ts'
 import { mayHaveSubject } from '../sources/subjects.ts'

@@ -4,11 +4,11 @@ import {
   batchLineEncoders,
   MAX_BATCH_PAYLOAD_BYTES,
   MAX_ROW_KEY_BYTES,
-} from '../../base/protocol/batch.ts'
+} from '../../protocol/core/batch.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 
 /**
- * Turns table snapshots into batch payloads (base/protocol/batch.ts). Stores only the JSON text of each
+ * Turns table snapshots into batch payloads (protocol/core/batch.ts). Stores only the JSON text of each
  * key's latest row, about 250 bytes per route.
  *
  * For duplicate keys, the last row wins. A row that is too large for the store, or does not have exactly the

@@ -1,13 +1,13 @@
 import { networkInterfaces } from 'node:os'
-import { callRoute } from '../../base/http/client/call-route.ts'
 import {
   getBoundAddress,
   isAddressMissing,
   readServerAddresses,
 } from '../../base/platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { findMisplacement } from '../../cluster/definitions/misplacement.ts'
-import { otherServersRoute, showServersRoute } from '../../cluster/definitions/routes.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { findMisplacement } from '../../protocol/cluster/misplacement.ts'
+import { otherServersRoute, showServersRoute } from '../../protocol/cluster/routes.ts'
 import { readMemberState } from './local-membership.ts'
 
 /**

@@ -1,8 +1,8 @@
-import { deriveAgentLogin } from '../../access/definitions/agent-login.ts'
 import { replaceFileForServiceGroup } from '../../base/platform/accounts.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
+import { deriveAgentLogin } from '../../protocol/access/agent-login.ts'
 
 interface NodeIdentityOptions {
   readonly paths: InstallPaths

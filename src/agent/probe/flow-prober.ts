@@ -1,8 +1,8 @@
 import { connect } from 'node:net'
 import { connectInVrf, toVrfDevice } from '../../base/platform/native/vrf.ts'
+import { type FlowProbe, toPairKey } from '../../protocol/agent/probe-assignment.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { FlowProbeState } from '../../tables/l3/probe.ts'
-import { type FlowProbe, toPairKey } from '../definitions/probe-assignment.ts'
 import { PROBE_PERIOD_MS, runFpingRound } from './fping.ts'
 
 /** Allows for one lost SYN, which Linux repeats after 1 s. */

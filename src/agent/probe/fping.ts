@@ -3,7 +3,7 @@ import { attempt } from '../../base/attempt.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
 import { toVrfDevice } from '../../base/platform/native/vrf.ts'
-import { FPING_NOT_INSTALLED, FPING_TOO_OLD } from '../definitions/missing-tools.ts'
+import { FPING_NOT_INSTALLED, FPING_TOO_OLD } from '../../protocol/agent/missing-tools.ts'
 import { commandEnvironment, execCommand } from '../sources/exec.ts'
 import type { SizeRequest } from './size-verifier.ts'
 

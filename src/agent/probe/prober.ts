@@ -1,16 +1,16 @@
-import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
 import { describeError, errorMessage, type Logger } from '../../base/platform/log.ts'
-import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
-import type { Row } from '../../tables/core/table.ts'
-import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
-import type { UnseenSubjects } from '../definitions/missing-tools.ts'
+import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
 import {
   type AssignedPair,
   assignmentSchema,
   PROBES_OFF,
   splitAssignment,
   toPairKey,
-} from '../definitions/probe-assignment.ts'
+} from '../../protocol/agent/probe-assignment.ts'
+import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { FlowProber } from './flow-prober.ts'

@@ -1,4 +1,4 @@
-import type { AssignedPair } from '../definitions/probe-assignment.ts'
+import type { AssignedPair } from '../../protocol/agent/probe-assignment.ts'
 import type { FpingRound } from './fping.ts'
 import { LOSS_ROUND_MS, REGULAR_RATE } from './loss-verifier.ts'
 import type { PairMonitor } from './pair-monitor.ts'

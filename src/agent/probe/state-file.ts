@@ -1,9 +1,13 @@
 import { z } from 'zod'
-import { parseJsonWithSchema, type SchemaOutput } from '../../base/messages/schemas.ts'
 import { replaceFile } from '../../base/platform/files.ts'
 import { readVersionedFile } from '../../base/platform/versioned-files.ts'
+import {
+  assignedPairsSchema,
+  flowProbeSchema,
+  MAX_FLOW_PROBES,
+} from '../../protocol/agent/probe-assignment.ts'
+import { parseJsonWithSchema, type SchemaOutput } from '../../protocol/values/schemas.ts'
 import { FLOW_PROBE_STATES, PROBE_STATES } from '../../tables/l3/probe.ts'
-import { assignedPairsSchema, flowProbeSchema, MAX_FLOW_PROBES } from '../definitions/probe-assignment.ts'
 import { MAX_GATEWAYS } from './local-network.ts'
 
 const stateSchema = z.object({

@@ -5,9 +5,10 @@ import {
   isProgrammingError,
   type Logger,
 } from '../../base/platform/log.ts'
-import type { Batch } from '../../base/protocol/batch.ts'
-import { formatConnectionName } from '../../base/protocol/connection-name.ts'
-import { OPTIONAL_SAMPLE_KINDS } from '../../stats/definitions/samples.ts'
+import { PASSIVE_LOSS_OFF } from '../../protocol/agent/monitored-addresses.ts'
+import type { Batch } from '../../protocol/core/batch.ts'
+import { formatConnectionName } from '../../protocol/core/connection-name.ts'
+import { OPTIONAL_SAMPLE_KINDS } from '../../protocol/stats/samples.ts'
 import { createAgentDialer, type DialOptions } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -23,7 +24,6 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
-import { PASSIVE_LOSS_OFF } from '../definitions/monitored-addresses.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
 import type {
   DeliveryListener,

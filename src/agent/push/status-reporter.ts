@@ -1,6 +1,6 @@
 import { replaceStatusFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
-import type { AgentStatusFile } from '../../base/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../protocol/cluster/local-api.ts'
 import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
 import { ClockAdjustedStartTime } from '../identity/clock-tracking.ts'

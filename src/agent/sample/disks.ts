@@ -1,10 +1,6 @@
 import { statfsSync, writeFileSync } from 'node:fs'
 import { attempt } from '../../base/attempt.ts'
-import {
-  type DiskSample,
-  MAX_UNWATCHED_MOUNTS,
-  type ResourceSample,
-} from '../../stats/definitions/samples.ts'
+import { type DiskSample, MAX_UNWATCHED_MOUNTS, type ResourceSample } from '../../protocol/stats/samples.ts'
 import { type Filesystem, listFilesystems, listUnwatchedMounts, parseFstabModes } from './mounts.ts'
 import { readOrEmpty, toPercent } from './readings.ts'
 

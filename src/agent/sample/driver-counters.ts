@@ -5,7 +5,7 @@ import {
   type HardwareCounter,
   type HardwareSample,
   type SampleData,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { ExecCommand } from '../../tables/core/source-definitions.ts'
 
 /**

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/platform/log.ts'
-import { SAMPLE_INTERVALS_MS, withoutQueueCounters } from '../../stats/definitions/samples.ts'
+import { SAMPLE_INTERVALS_MS, withoutQueueCounters } from '../../protocol/stats/samples.ts'
 import type { Sampler, SampleSink } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'
 import { ThrottledLog } from '../throttled-log.ts'

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { batchLineEncoders } from '../../base/protocol/batch.ts'
-import type { InterfaceSample } from '../../stats/definitions/samples.ts'
+import { batchLineEncoders } from '../../protocol/core/batch.ts'
+import type { InterfaceSample } from '../../protocol/stats/samples.ts'
 import { isKnownSpeed } from '../../tables/link/port.ts'
 import { readShortFile } from '../sources/sysctl.ts'
 

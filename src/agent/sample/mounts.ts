@@ -1,6 +1,6 @@
 /** Decides from the mount tables which filesystems to measure. */
 
-import type { UnwatchedMount } from '../../stats/definitions/samples.ts'
+import type { UnwatchedMount } from '../../protocol/stats/samples.ts'
 
 /** Always full, and never writable. */
 const IMAGE_TYPE = /^(squashfs|erofs|iso9660|udf|cramfs|romfs)$/

@@ -1,10 +1,5 @@
-import { isBlankModule } from '../../stats/definitions/optics-lanes.ts'
-import type {
-  OpticsQuantity,
-  OpticsReading,
-  OpticsSample,
-  SampleData,
-} from '../../stats/definitions/samples.ts'
+import { isBlankModule } from '../../protocol/stats/optics-lanes.ts'
+import type { OpticsQuantity, OpticsReading, OpticsSample, SampleData } from '../../protocol/stats/samples.ts'
 
 /** The labels of `ethtool -m`. They differ between SFP modules and those with several lanes. */
 const QUANTITY_LABELS: readonly (readonly [OpticsQuantity, RegExp])[] = [

@@ -1,4 +1,4 @@
-import { type PacketReading, READINGS_PER_SAMPLE, TICK_MS } from '../../stats/definitions/packet-counts.ts'
+import { type PacketReading, READINGS_PER_SAMPLE, TICK_MS } from '../../protocol/stats/packet-counts.ts'
 import type { PassiveLossSource, SampleSink } from '../pipeline-interfaces.ts'
 import type { MasterClock } from './master-clock.ts'
 import { PortMeter } from './port-meter.ts'
@@ -9,7 +9,7 @@ const TICKS_PER_QUIET_SAMPLE = READINGS_PER_SAMPLE - 1
 const LAG_TEST_GAP_MS = 100
 const TICKS_PER_LAG_TEST = 6
 
-/** Reads the ports' counters at the instants at which all other nodes do (detect/cables/README.md). */
+/** Reads the ports' counters at the instants at which all other nodes do (alerts/cables/README.md). */
 export class PacketSampler implements PassiveLossSource {
   private readonly clock: MasterClock
   private readonly sink: SampleSink

@@ -5,7 +5,7 @@ import {
   MAX_DOCUMENT_BYTES,
   type SampleData,
   type SampleDocument,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { SampleSink } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 

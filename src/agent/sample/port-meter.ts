@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { PacketReading, PortCounts } from '../../stats/definitions/packet-counts.ts'
+import type { PacketReading, PortCounts } from '../../protocol/stats/packet-counts.ts'
 import { readShortFile } from '../sources/sysctl.ts'
 import { isPhysicalInterface } from './interface-counters.ts'
 import { readOrEmpty } from './readings.ts'

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { attempt } from '../../base/attempt.ts'
-import type { ResourceSample, ServiceSample } from '../../stats/definitions/samples.ts'
+import type { ResourceSample, ServiceSample } from '../../protocol/stats/samples.ts'
 import { DiskMeter } from './disks.ts'
 import { readOrEmpty, toPercent } from './readings.ts'
 

@@ -1,7 +1,7 @@
 import { parseSensorReadings, sensorsSource } from '../../collect/linux/host/sensors.ts'
 import { parseSmonctlReadings, smonctlSource } from '../../collect/linux/host/smonctl.ts'
 import { moduleSource } from '../../collect/linux/link/port.ts'
-import type { SensorSample } from '../../stats/definitions/samples.ts'
+import type { SensorSample } from '../../protocol/stats/samples.ts'
 import type { SampleSink, SourceListener } from '../pipeline-interfaces.ts'
 import { parseOptics } from './optics.ts'
 

@@ -1,8 +1,8 @@
 import { errorMessage } from '../../base/platform/log.ts'
-import type { CollectionFailure } from '../../query/definitions/store-reader.ts'
+import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
+import type { CollectionFailure } from '../../protocol/store/read-model.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { socketTable } from '../../tables/host/socket.ts'
-import type { UnseenSubjects } from '../definitions/missing-tools.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { SOCKET_SAMPLE_INTERVAL_MS, SocketSummary } from './socket-summary.ts'
 

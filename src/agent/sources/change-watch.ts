@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import type {
   ChangeWatchCommand,
   TableSource,

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
-import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { findExecutable } from '../../base/platform/native/spawn.ts'
 import { loadTcxLister } from '../../base/platform/native/tcx.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import {
   type ExecSource,
   formatTableSource,

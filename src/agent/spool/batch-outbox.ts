@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/platform/log.ts'
-import type { Batch } from '../../base/protocol/batch.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
+import type { Batch } from '../../protocol/core/batch.ts'
 import { BatchTimestamper } from '../identity/clock-tracking.ts'
 import { Spool } from './spool.ts'
 

@@ -1,4 +1,4 @@
-import type { Batch } from '../../base/protocol/batch.ts'
+import type { Batch } from '../../protocol/core/batch.ts'
 
 /** Approximate memory use of a batch apart from its payload. */
 const BATCH_OVERHEAD_BYTES = 100

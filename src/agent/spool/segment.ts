@@ -12,7 +12,7 @@ import {
 import { crc32 } from 'node:zlib'
 import { useAndClose } from '../../base/platform/files.ts'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../base/platform/storage-format.ts'
-import type { Batch } from '../../base/protocol/batch.ts'
+import type { Batch } from '../../protocol/core/batch.ts'
 import type { LostBatchRange } from './lost-batch-ranges.ts'
 
 /**

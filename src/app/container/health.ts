@@ -1,11 +1,11 @@
 import { networkInterfaces, uptime } from 'node:os'
 import { join } from 'node:path'
-import { fetchProbeStatus } from '../../base/http/client/health-probe.ts'
 import { CONTAINER_PATHS } from '../../base/platform/daemon/container.ts'
 import { readFileIfExists, replaceStatusFile } from '../../base/platform/files.ts'
 import type { ServiceName } from '../../base/platform/service-catalog.ts'
-import { HEALTH_PORT } from '../../base/protocol/local-api.ts'
-import { healthProbeRoute } from '../../cluster/definitions/health-routes.ts'
+import { fetchProbeStatus } from '../../http/client/health-probe.ts'
+import { healthProbeRoute } from '../../protocol/cluster/health-routes.ts'
+import { HEALTH_PORT } from '../../protocol/cluster/local-api.ts'
 
 /** The health check fails if the entry point has not renewed its verdict for this long. */
 const VERDICT_LIFETIME_S = 30

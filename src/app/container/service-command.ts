@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { CONTAINER_PATHS, isContainerPrepared } from '../../base/platform/daemon/container.ts'
 import { createSupervisor } from '../../base/platform/daemon/supervisor.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -10,6 +9,7 @@ import {
   type ServiceName,
   type ServiceSupervisor,
 } from '../../base/platform/service-catalog.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { readHeartbeat } from './health.ts'
 import { stepDown } from './run-command.ts'
 import { type ContainerRole, listContainerServices } from './settings.ts'

@@ -1,5 +1,5 @@
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
-import { HairpinRedirect } from '../../access/ratelimit/hairpin-redirect.ts'
+import { pollCluster } from '../../admin/core/cluster-poll.ts'
 import {
   type ClusterSecrets,
   generateAdminPassword,
@@ -7,14 +7,13 @@ import {
   readSecrets,
   repairSecrets,
 } from '../../base/config/secrets.ts'
-import { controllerReasons } from '../../base/messages/controller-reasons.ts'
 import { startLoop } from '../../base/platform/daemon/daemon.ts'
 import { createSupervisor, type ServiceSupervisor } from '../../base/platform/daemon/supervisor.ts'
 import { DamagedFileError, quarantineFile } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { shortenFingerprint } from '../../base/text/net/fingerprint.ts'
-import { pollCluster } from '../../cluster/api/core/cluster-poll.ts'
+import { VERSION } from '../../base/version.ts'
 import { ClusterKeyStore, openKeyFiles } from '../../cluster/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../../cluster/control/act/executor.ts'
 import { KeyRotator } from '../../cluster/control/act/key-rotator.ts'
@@ -24,17 +23,18 @@ import { listRequiredCopies } from '../../cluster/control/decide/required-copies
 import type { ControlDecisionInput } from '../../cluster/control/decide/types.ts'
 import { createHostEnvironment } from '../../cluster/control/host-environment.ts'
 import type { InfoListener } from '../../cluster/control/observe/local-probe.ts'
-import type { ServerReport } from '../../cluster/definitions/server-report.ts'
 import { ControlLoopObserver } from '../../cluster/health/loop-observer.ts'
 import { PeerClient } from '../../cluster/peers/client.ts'
 import { ensureRedisCertificate } from '../../cluster/pki/service-certificates.ts'
+import { HairpinRedirect } from '../../cluster/ratelimit/hairpin-redirect.ts'
 import { AdminConnections } from '../../cluster/redis/admin-connections.ts'
 import { findOutdatedServices } from '../../cluster/redis/config.ts'
 import { RedisDataGuard } from '../../cluster/redis/data-guard.ts'
 import { DiskFlusher } from '../../cluster/redis/disk-flusher.ts'
 import { RedisFileHandover } from '../../cluster/redis/file-handover.ts'
 import { UnsavedDataTracker } from '../../cluster/redis/unsaved-data.ts'
-import { VERSION } from '../../version.ts'
+import type { ServerReport } from '../../protocol/cluster/server-report.ts'
+import { controllerReasons } from '../../protocol/messages/controller-reasons.ts'
 import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
 
 /** Services that keep presenting their old certificate until they are restarted. */

@@ -1,4 +1,3 @@
-import type { ConnectionLimiter } from '../../access/ratelimit/connection-limiter.ts'
 import type { ClusterController } from '../../cluster/control/controller.ts'
 import {
   collectMemberReports,
@@ -10,6 +9,7 @@ import type { ControlDecisionInput } from '../../cluster/control/decide/types.ts
 import { buildServerStatusRows } from '../../cluster/control/observe/server-status-table.ts'
 import type { ControlLoopObserver } from '../../cluster/health/loop-observer.ts'
 import type { HealthSnapshot } from '../../cluster/health/types.ts'
+import type { ConnectionLimiter } from '../../cluster/ratelimit/connection-limiter.ts'
 
 /** Builds the input of the health endpoints and `netq config ts check` from the control loop's last round. */
 export function buildHealthSnapshot(

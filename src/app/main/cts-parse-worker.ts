@@ -1,11 +1,11 @@
 import { parentPort } from 'node:worker_threads'
+import { runConfigurationTask } from '../../admin/settings/worker-tasks.ts'
+import type { ParseCalls } from '../../admin/uploads/parse-worker.ts'
+import { UPLOAD_PARSERS } from '../../admin/uploads/parsers.ts'
 import { ConfigError } from '../../base/config/config-error.ts'
 import { ThreadChannel } from '../../base/platform/channel/thread-channel.ts'
-import type { ParseCalls } from '../../settings/framework/server/parse-worker.ts'
-import { runConfigurationTask } from '../../settings/framework/server/tasks.ts'
-import { UPLOAD_PARSERS } from '../../settings/framework/server/upload-parsers.ts'
 
-/** Worker thread of cts-auth that parses one uploaded file (settings/framework/server/parse-worker.ts). */
+/** Worker thread of cts-auth that parses one uploaded file (admin/uploads/parse-worker.ts). */
 const tasks = { ...UPLOAD_PARSERS, configuration: runConfigurationTask }
 new ThreadChannel<never, ParseCalls>(parentPort!).serve(async ({ kind, path, text }, reply) => {
   try {

@@ -1,2 +1,2 @@
 // scripts/watch-lab.mjs runs this, and gives it the installer that the demo uses.
-export { runWatchLab } from '../../agent/watch/command.ts'
+export { runWatchLab } from '../../watch/command.ts'

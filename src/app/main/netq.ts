@@ -1,6 +1,6 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { createProcessIo } from '../../cli/core/io.ts'
 import { runCommandLine } from '../../cli/main.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 
 // No top-level await: the bundle is CommonJS, which starts faster than an ES module.
 runCommandLine(process.argv.slice(2), process.env, createProcessIo())

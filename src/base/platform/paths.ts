@@ -31,7 +31,7 @@ export function resolvePaths(root: string) {
     keyring: under('etc/cts/keyring.json'),
     /** In a directory of its own, because a unit cannot hide a file that is replaced. */
     secretsKey: under('etc/cts/key/secrets.key'),
-    /** TLS keys and certificate chains of netqd and the console; see base/http/https-certificates.ts. */
+    /** TLS keys and certificate chains of netqd and the console; see http/https-certificates.ts. */
     httpsCertificate: under('etc/cts/door/door.pem'),
     generatedCertificate: under('etc/cts/door/generated.pem'),
     installedCertificate: under('etc/cts/door/installed.pem'),

@@ -2,11 +2,11 @@ import { readFileIfExists } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { NewerFormatError } from '../../base/platform/storage-format.ts'
 import { readVersionedFile } from '../../base/platform/versioned-files.ts'
-import type { AgentStatusFile } from '../../base/protocol/local-api.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { convertTimesToSeconds } from '../../base/text/format/json.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import type { AgentStatusFile } from '../../protocol/cluster/local-api.ts'
 
 /** The state of the local agent, as seen from its process and its status file. */
 export interface LocalAgentState {

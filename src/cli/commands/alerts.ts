@@ -1,13 +1,13 @@
-import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../protocol/alerts/alert.ts'
 import {
   acceptAlertRoute,
   acknowledgeAlertRoute,
   unacknowledgeAlertRoute,
-} from '../../detect/definitions/alerts/routes.ts'
-import { addSilenceRoute, endSilenceRoute } from '../../notifier/definitions/routes.ts'
-import { RULE_HELP } from '../../settings/notifier/commands.ts'
+} from '../../protocol/alerts/routes.ts'
+import { addSilenceRoute, endSilenceRoute } from '../../protocol/notifier/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import { RULE_HELP } from '../settings/notifier.ts'
 
 const SILENCE_END = '(for <span>|until <end>)'
 const COMMENT = '[comment <remark>...]'

@@ -1,4 +1,4 @@
-import { acceptLossRoute, learnBaselineRoute } from '../../detect/definitions/alerts/routes.ts'
+import { acceptLossRoute, learnBaselineRoute } from '../../protocol/alerts/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 export const baselineCommands: AdminCommandSpecs = {

@@ -2,7 +2,7 @@ import {
   addCertificateRoute,
   deleteCertificateRoute,
   showCertificateRoute,
-} from '../../access/definitions/routes.ts'
+} from '../../protocol/access/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readPemFile } from '../core/pem-files.ts'
 

@@ -1,4 +1,4 @@
-import { beginChangeRoute, deleteChangeRoute } from '../../detect/definitions/change-gate/routes.ts'
+import { beginChangeRoute, deleteChangeRoute } from '../../protocol/change-gate/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { type CliCommand, toAdminCommands } from '../core/command.ts'
 

@@ -1,8 +1,7 @@
-import { decommissionRoute, showSecurityRoute } from '../../access/definitions/routes.ts'
-import type { RouteBody } from '../../base/protocol/route.ts'
 import { selectsSeveral } from '../../base/text/net/node-selector.ts'
-import { backUpRoute, showBackupsRoute } from '../../cluster/definitions/backup-routes.ts'
-import { createUnknownHealth, formatClusterHealth } from '../../cluster/definitions/health.ts'
+import { decommissionRoute, showSecurityRoute } from '../../protocol/access/routes.ts'
+import { backUpRoute, showBackupsRoute } from '../../protocol/cluster/backup-routes.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../protocol/cluster/health.ts'
 import {
   addServersRoute,
   cancelChangesRoute,
@@ -17,7 +16,8 @@ import {
   showServersRoute,
   stepDownRoute,
   trustServerRoute,
-} from '../../cluster/definitions/routes.ts'
+} from '../../protocol/cluster/routes.ts'
+import type { RouteBody } from '../../protocol/core/route.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'
 

@@ -1,11 +1,7 @@
-import { checkSpecs, toCheckName } from '../../query/definitions/check-specs.ts'
-import { runQueryRoute } from '../../query/definitions/routes.ts'
-import { builtinQueries, listQuerySpecs } from '../../query/definitions/specs.ts'
-import { PROFILE_FILE_HELP } from '../../settings/devices/commands.ts'
-import { configurationCommands } from '../../settings/framework/cli/configuration-commands.ts'
-import { toScalarSettingCommands } from '../../settings/framework/cli/scalar-commands.ts'
-import { SCALAR_SETTINGS } from '../../settings/framework/scalar-settings.ts'
-import { settingCommands } from '../../settings/generated/commands.ts'
+import { checkSpecs, toCheckName } from '../../protocol/query/check-specs.ts'
+import { runQueryRoute } from '../../protocol/query/routes.ts'
+import { builtinQueries, listQuerySpecs } from '../../protocol/query/specs.ts'
+import { SCALAR_SETTINGS } from '../../settings/scalar-settings.ts'
 import { TRACE_CHECK } from '../../settings/validations/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
@@ -13,6 +9,10 @@ import { printResult } from '../core/io.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
+import { settingCommands } from '../settings/commands.generated.ts'
+import { configurationCommands } from '../settings/configuration-commands.ts'
+import { PROFILE_FILE_HELP } from '../settings/devices.ts'
+import { toScalarSettingCommands } from '../settings/scalar-commands.ts'
 import { alertCommands, silenceCommands } from './alerts.ts'
 import { baselineCommands } from './baseline.ts'
 import { certificateCommands } from './certificate.ts'
@@ -243,7 +243,7 @@ const shellCommands: readonly CliCommand[] = [
     },
     handledBy: 'here',
     run: async (args, context) =>
-      (await import('../../settings/devices/cli/profile-trial.ts')).testProfileOnWalk(args, context),
+      (await import('../settings/device-files/profile-trial.ts')).testProfileOnWalk(args, context),
   },
   {
     usage: 'mcp',

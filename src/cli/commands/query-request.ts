@@ -1,5 +1,5 @@
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { runQueryRoute } from '../../query/definitions/routes.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { runQueryRoute } from '../../protocol/query/routes.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 
 /** Builds the request to netqd for a query with the arguments of a command line. */

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandContext } from '../core/command.ts'
 import { writeToStream } from '../core/io.ts'

@@ -1,10 +1,10 @@
-import type { AdminRoute } from '../../base/protocol/route.ts'
 import {
   endDrillRoute,
   restoreDataRoute,
   restoreDrillRoute,
   restoreSettingsRoute,
-} from '../../cluster/definitions/backup-routes.ts'
+} from '../../protocol/cluster/backup-routes.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
 

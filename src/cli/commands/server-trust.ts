@@ -1,13 +1,13 @@
 /** Decides which servers may get a node's enrollment token. */
 
-import { PinnedServerCertificates } from '../../base/http/pinned-certificates.ts'
-import { UserError } from '../../base/messages/exit-status.ts'
 import { createLog, errorMessage } from '../../base/platform/log.ts'
 import { toVrfDevice } from '../../base/platform/native/vrf.ts'
 import { connectTls, getPeerIssuerFingerprint } from '../../base/platform/net/tls-connect.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
-import { REDIS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
+import { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
+import { REDIS_CERT_SUBJECT } from '../../protocol/cluster/connection-stats.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import type { CommandIo } from '../core/io.ts'
 
 const CONNECT_TIMEOUT_MS = 5000

@@ -1,7 +1,7 @@
 /** The step of `netq setup` that adds a channel and tests it. */
 
-import { UserError } from '../../base/messages/exit-status.ts'
 import { isHttpUrl } from '../../base/text/net/endpoint.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AnswerRule, Questioner } from './setup-questions.ts'
 

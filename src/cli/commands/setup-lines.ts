@@ -1,6 +1,6 @@
-import { installLineRoute } from '../../access/definitions/routes.ts'
 import { parseDuration } from '../../base/text/parse/time.ts'
-import { joinLineRoute } from '../../cluster/definitions/routes.ts'
+import { installLineRoute } from '../../protocol/access/routes.ts'
+import { joinLineRoute } from '../../protocol/cluster/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 /** The commands that print a line to paste on a new node or server. */

@@ -1,6 +1,6 @@
 /** The dialog of `netq setup`. A question is repeated until its answer is valid. */
 
-import { UserError } from '../../base/messages/exit-status.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import { type CommandIo, readAnswer } from '../core/io.ts'
 
 export interface AnswerRule {

@@ -2,17 +2,17 @@
 
 import { isIP } from 'node:net'
 import { findServerListProblem } from '../../base/config/server-list-validation.ts'
-import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
-import { formatKeyAdvice } from '../../base/messages/secrets-key-advice.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { EXIT_STATUS, UserError } from '../../protocol/messages/exit-status.ts'
+import { formatKeyAdvice } from '../../protocol/messages/secrets-key-advice.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
-import { captureCommand, runSubcommand } from '../core/subcommand.ts'
 import { findCommand } from '../parse/match.ts'
 import { planChannel, requireValidChannelFlags } from './setup-channel.ts'
 import { Questioner } from './setup-questions.ts'
+import { captureCommand, runSubcommand } from './subcommand.ts'
 
 const GROWTH_QUESTION = 'For a cluster, its three addresses, this one first (Enter to skip):'
 

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
-import type { ClusterHealth } from '../../cluster/definitions/health.ts'
-import { type AlertsResponse, isOpen, type Polled } from '../../detect/definitions/alerts/api-alerts.ts'
-import { type AgentsResponse, evaluateNetwork } from '../../detect/definitions/alerts/network-verdict.ts'
+import { type AlertsResponse, isOpen, type Polled } from '../../protocol/alerts/api-alerts.ts'
+import { type AgentsResponse, evaluateNetwork } from '../../protocol/alerts/network-verdict.ts'
+import type { ClusterHealth } from '../../protocol/cluster/health.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
-import { captureCommand } from '../core/subcommand.ts'
+import { captureCommand } from './subcommand.ts'
 
 const MAX_LISTED_ALERTS = 8
 const MAX_LISTED_HOSTS = 8

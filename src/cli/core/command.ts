@@ -1,6 +1,6 @@
-import { compileUsage, type UsageGrammar } from '../../base/grammar/grammar.ts'
-import { findPlaceholderHelp, type PlaceholderHelp } from '../../base/grammar/placeholder-types.ts'
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
+import { compileUsage, type UsageGrammar } from '../../protocol/grammar/grammar.ts'
+import { findPlaceholderHelp, type PlaceholderHelp } from '../../protocol/grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
 import { readSecretReferences, requireResolvedArguments, type SecretArguments } from './secret-arguments.ts'
@@ -25,12 +25,12 @@ export interface CommandContext {
 export type CommandHandler = (args: QueryArguments, context: CommandContext) => Promise<number>
 
 interface CommandHelp {
-  /** Usage line without `netq`; see base/grammar/grammar.ts for the notation. */
+  /** Usage line without `netq`; see protocol/grammar/grammar.ts for the notation. */
   readonly usage: string
   /** Shown in help instead of `usage`, for commands that parse loosely in order to give better errors. */
   readonly displayUsage?: readonly string[]
   readonly summary: string
-  /** Help for values whose names are not described in base/grammar/placeholder-types.ts. */
+  /** Help for values whose names are not described in protocol/grammar/placeholder-types.ts. */
   readonly values?: Readonly<Record<string, PlaceholderHelp | string>>
   /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]

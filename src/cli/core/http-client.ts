@@ -1,6 +1,6 @@
-import { CLIENT_ADDRESS_HEADER } from '../../access/definitions/login.ts'
-import { PROBLEM_CONTENT_TYPE } from '../../base/messages/problem.ts'
-import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../base/protocol/local-api.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../protocol/access/login.ts'
+import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../protocol/cluster/local-api.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../protocol/messages/problem.ts'
 import { requestUnixSocket, type UnixHttpResponse } from './unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */

@@ -1,10 +1,10 @@
-import { EXIT_STATUS, UserError } from '../../base/messages/exit-status.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { colorize } from '../../base/text/format/color.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { TextWrapper } from '../../base/text/format/wrap.ts'
 import type { ParsedErrorResponse } from '../../base/text/parse/error-response.ts'
+import { EXIT_STATUS, UserError } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 
 /** Reported when a command requires confirmation and the user cannot be prompted. */

@@ -1,9 +1,9 @@
 import { openSync, readSync } from 'node:fs'
-import { UserError } from '../../base/messages/exit-status.ts'
 import { useAndClose } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
 import { containsPrivateKey } from '../../base/text/parse/age-keys.ts'
+import { MAX_KEY_FILE_BYTES } from '../../protocol/cluster/local-api.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import { decodeUserFile } from './user-files.ts'
 
 export const STDIN_PATH = '/dev/stdin'

@@ -1,6 +1,6 @@
 import { attempt, succeeds } from '../../base/attempt.ts'
 import { decodeUserText } from '../../base/config/text-decoding.ts'
-import { UserError } from '../../base/messages/exit-status.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import { readKeyBytes } from './key-files.ts'
 
 const CONTENTS = {

@@ -1,14 +1,14 @@
 /** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
 
 import { existsSync } from 'node:fs'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { HTTP_RETRY_STATUS } from '../../base/messages/problem.ts'
 import { formatServiceCommand } from '../../base/platform/daemon/container.ts'
 import { formatDemoCommand } from '../../base/platform/install-location.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
-import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../base/protocol/local-api.ts'
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { type ParsedErrorResponse, parseErrorResponse } from '../../base/text/parse/error-response.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../protocol/cluster/local-api.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { HTTP_RETRY_STATUS } from '../../protocol/messages/problem.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'

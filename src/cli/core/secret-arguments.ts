@@ -1,5 +1,5 @@
-import { UserError } from '../../base/messages/exit-status.ts'
 import { describeUnresolvedSecret } from '../../base/text/parse/unresolved-secrets.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { readSecretFile } from './key-files.ts'
 

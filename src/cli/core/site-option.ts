@@ -1,4 +1,4 @@
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
 import { isSiteQuery, toWireRequest } from '../../settings/sites/site-query.ts'
 import type { CliCommand } from './command.ts'
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { UserError } from '../../base/messages/exit-status.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 
 /** A non-root user ran a command that requires root. Nothing was changed, and the message suggests sudo. */
 export class RootRequiredError extends UserError {}

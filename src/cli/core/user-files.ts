@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { ConfigError } from '../../base/config/config-error.ts'
 import { decodeUserText } from '../../base/config/text-decoding.ts'
-import { STANDARD_INPUT } from '../../base/grammar/placeholder-types.ts'
-import { UserError } from '../../base/messages/exit-status.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import type { UploadFileRequest } from '../../base/protocol/local-api.ts'
+import type { UploadFileRequest } from '../../protocol/cluster/local-api.ts'
+import { STANDARD_INPUT } from '../../protocol/grammar/placeholder-types.ts'
+import { UserError } from '../../protocol/messages/exit-status.ts'
 
 /** Leaves room for the request's flags. */
 const REQUEST_FLAGS_BYTES = 100

@@ -1,9 +1,9 @@
 import type { WriteStream } from 'node:tty'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { colorize } from '../../base/text/format/color.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { wrapText } from '../../base/text/format/wrap.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { CommandIo } from './io.ts'
 
 /** A run that takes longer than this is flagged on the screen. */

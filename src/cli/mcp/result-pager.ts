@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { QueryOutcome } from './run-query.ts'
 import { measureJson, packItems, splitJson } from './split-json.ts'
 

@@ -1,6 +1,6 @@
-import { deriveQueryParameters } from '../../base/grammar/rest-parameters.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { errorMessage } from '../../base/platform/log.ts'
+import { deriveQueryParameters } from '../../protocol/grammar/rest-parameters.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
 import { toQueryRequest } from '../commands/query-request.ts'
 import type { CommandContext } from '../core/command.ts'

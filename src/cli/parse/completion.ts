@@ -1,22 +1,16 @@
 import { existsSync } from 'node:fs'
-import { WATCH_LAB_OPTIONS } from '../../agent/definitions/watch-options.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
 import { resolvePaths } from '../../base/platform/paths.ts'
-import type { CompletionNames, QueryRequest } from '../../base/protocol/local-api.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
-import { completionNamesRoute } from '../../cluster/definitions/routes.ts'
-import { notifierNamesRoute } from '../../notifier/definitions/routes.ts'
-import { runQueryRoute } from '../../query/definitions/routes.ts'
-import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../query/definitions/specs.ts'
+import { WATCH_LAB_OPTIONS } from '../../protocol/agent/watch-options.ts'
+import type { CompletionNames, QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { completionNamesRoute } from '../../protocol/cluster/routes.ts'
+import { notifierNamesRoute } from '../../protocol/notifier/routes.ts'
+import { runQueryRoute } from '../../protocol/query/routes.ts'
+import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../protocol/query/specs.ts'
 import { ALL_SITES } from '../../settings/sites/site-query.ts'
-import { hasDemo } from '../commands/demo.ts'
-import {
-  isWatchLabCommand,
-  listWatchedLabNames,
-  listWatchLabWords,
-  selectLabServer,
-} from '../commands/watch-lab.ts'
 import { type CliCommand, getCommandGrammar, getValueHelp } from '../core/command.ts'
+import { hasDemo } from '../core/demo.ts'
 import {
   type CliTarget,
   type CliTargets,
@@ -24,6 +18,12 @@ import {
   listTargetNames,
   readCliTargets,
 } from '../core/target-servers.ts'
+import {
+  isWatchLabCommand,
+  listWatchedLabNames,
+  listWatchLabWords,
+  selectLabServer,
+} from '../core/watch-lab.ts'
 import { findPartialMatches, selectReading } from './match.ts'
 
 /** Hidden subcommand through which the shell scripts request completions. */

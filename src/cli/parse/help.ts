@@ -1,6 +1,4 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { demoCommand, hasDemo } from '../commands/demo.ts'
-import { watchLabCommand } from '../commands/watch-lab.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import {
   type CliCommand,
   type CommandContext,
@@ -9,7 +7,9 @@ import {
   getCommandGrammar,
   getValueHelp,
 } from '../core/command.ts'
+import { demoCommand, hasDemo } from '../core/demo.ts'
 import { type CommandIo, printResult } from '../core/io.ts'
+import { watchLabCommand } from '../core/watch-lab.ts'
 import {
   findCommand,
   findCommandContinuations,

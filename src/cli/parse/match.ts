@@ -1,13 +1,13 @@
+import { toPrintable } from '../../base/text/format/table.ts'
+import { findNearestWord } from '../../base/text/parse/edit-distance.ts'
 import {
   isAbbreviation,
   matchUsage,
   type UsageInterpretation,
   type UsageMatch,
-} from '../../base/grammar/match.ts'
-import { normalizeArguments } from '../../base/grammar/normalize-arguments.ts'
-import { findPlaceholderType } from '../../base/grammar/placeholder-types.ts'
-import { toPrintable } from '../../base/text/format/table.ts'
-import { findNearestWord } from '../../base/text/parse/edit-distance.ts'
+} from '../../protocol/grammar/match.ts'
+import { normalizeArguments } from '../../protocol/grammar/normalize-arguments.ts'
+import { findPlaceholderType } from '../../protocol/grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import {
   type CliCommand,

@@ -1,5 +1,5 @@
-import { POSITIONAL_NAMES } from '../../base/grammar/view-words.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { POSITIONAL_NAMES } from '../../protocol/grammar/view-words.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandContext, getCommandGrammar } from '../core/command.ts'
 import { getTargetByName } from '../core/target-servers.ts'

@@ -1,6 +1,6 @@
 /** Translates the commands that NVIDIA documents for NetQ, where netq's own have other keywords. */
 
-import { isAbbreviation } from '../../base/grammar/match.ts'
+import { isAbbreviation } from '../../protocol/grammar/match.ts'
 
 const SPELLINGS: ReadonlyMap<string, string> = new Map(
   Object.entries({

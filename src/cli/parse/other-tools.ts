@@ -1,6 +1,6 @@
 /** Leads from the commands of other tools to netq's, where running it in their place would mislead. */
 
-import { findPlaceholderType } from '../../base/grammar/placeholder-types.ts'
+import { findPlaceholderType } from '../../protocol/grammar/placeholder-types.ts'
 import type { CommandPrefixTest } from '../core/command.ts'
 import { CHANNEL_TYPES } from './object-forms.ts'
 import { isHostLike } from './repairs.ts'

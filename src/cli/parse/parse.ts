@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { isSiteSelection } from '../../settings/sites/site-query.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'

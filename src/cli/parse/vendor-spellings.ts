@@ -1,6 +1,6 @@
 /** Translates the `show` commands of FRR, Cisco, Arista and Juniper that have an equivalent in netq. */
 
-import { isViewWord } from '../../base/grammar/view-words.ts'
+import { isViewWord } from '../../protocol/grammar/view-words.ts'
 
 /** Each pattern matches the words that follow `show`. */
 const TRANSLATIONS: readonly (readonly [RegExp, string])[] = [

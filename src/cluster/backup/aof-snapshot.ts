@@ -10,7 +10,7 @@ import { isRewritingAfterSync } from '../../store/aof/flush.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
-import { formatEncryptionMark } from '../../store/migrations/migrate-store.ts'
+import { formatEncryptionMark } from '../../store/migrate-store.ts'
 import { addFormatLabel } from './format-label.ts'
 
 /** Redis may replace the files while they are being opened. */

@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
-import type { RestoreAction } from '../../base/messages/restore-steps.ts'
-import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
+import type { RestoreMode } from '../../protocol/cluster/restore-staging.ts'
+import type { RestoreAction } from '../../protocol/messages/restore-steps.ts'
+import { POLLED_OWNER } from '../../protocol/poller/poll-status.ts'
 import { listUsedCredentials } from '../../settings/devices/schema.ts'
-import { listRestoreItems, type RestoreItem } from '../../settings/framework/restore-rules.ts'
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
+import { listRestoreItems, type RestoreItem } from '../../settings/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
-import type { RestoreMode } from '../definitions/restore-staging.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'
 
 /** A store, or a loaded backup. */

@@ -1,8 +1,8 @@
 /** Converts the secrets of a loaded backup to this cluster's key. */
 
 import { listSecretsKeys, parseSecretsKey } from '../../base/config/secrets-key.ts'
-import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import type { SecretOwner } from '../../protocol/messages/lost-secrets.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readStoredHashes } from '../../store/migrations/read.ts'
 import { SECRET_HASHES } from '../../store/secrets/fields.ts'

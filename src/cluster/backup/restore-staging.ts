@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
-import { listRestoreItems } from '../../settings/framework/restore-rules.ts'
-import { buildStoreKeys } from '../../store/client/keys.ts'
-import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
 import type {
   RestoreMode,
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
-} from '../definitions/restore-staging.ts'
+} from '../../protocol/cluster/restore-staging.ts'
+import { listRestoreItems } from '../../settings/restore-rules.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
+import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
 import { scanKeys } from './store-summary.ts'
 
 /** Entries per read and write: few enough not to block either Redis. */

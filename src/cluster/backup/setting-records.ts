@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { RestoreItem } from '../../settings/framework/restore-rules.ts'
 import { type IntentRule, omitStartTime } from '../../settings/intent/schema.ts'
 import type { StoredLabels } from '../../settings/labels/schema.ts'
+import type { RestoreItem } from '../../settings/restore-rules.ts'
 
 /** The parts of a setting that an operator knows by name, each with its stored text. */
 export type SettingRecords = ReadonlyMap<string, string>

@@ -7,8 +7,8 @@ import { BUNDLE_DIR } from '../../base/platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../base/platform/daemon/systemd.ts'
 import { replaceFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import type { BackupStatus } from '../../protocol/cluster/server-report.ts'
 import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
-import type { BackupStatus } from '../definitions/server-report.ts'
 import { findNewestBackup, listBackups, listPreRestoreCopies } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */

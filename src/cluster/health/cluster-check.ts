@@ -1,15 +1,19 @@
-import { type HealthReason, healthReasons } from '../../base/messages/health-reasons.ts'
-import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
 import {
   ALERTS_DUTY,
   type DutyStatus,
   describeFailures,
   describeHandover,
   isUnreachable,
-} from '../../detect/definitions/alerts/duties.ts'
-import { listEngineProblems } from '../definitions/engine-mix.ts'
-import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../definitions/health.ts'
-import { listHiddenBlockedPaths } from '../definitions/path-problems.ts'
+} from '../../protocol/alerts/duties.ts'
+import { listEngineProblems } from '../../protocol/cluster/engine-mix.ts'
+import {
+  CLUSTER_HEALTH_STATES,
+  type ClusterHealth,
+  createUnknownHealth,
+} from '../../protocol/cluster/health.ts'
+import { listHiddenBlockedPaths } from '../../protocol/cluster/path-problems.ts'
+import { type HealthReason, healthReasons } from '../../protocol/messages/health-reasons.ts'
+import type { SecretOwner } from '../../protocol/messages/lost-secrets.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 

@@ -1,4 +1,4 @@
-import type { RedisReport } from '../definitions/server-report.ts'
+import type { RedisReport } from '../../protocol/cluster/server-report.ts'
 
 /** The part of the control view that the observer reads. It stores and returns the whole view. */
 interface ObservedView {

@@ -1,9 +1,9 @@
 import type { MetricFamily, MetricSample } from '../../base/text/format/prometheus.ts'
-import { ALERTS_DUTY, isUnreachable } from '../../detect/definitions/alerts/duties.ts'
-import type { HistoryStats } from '../../history/definitions/history-stats.ts'
-import type { QueryLatencies } from '../../query/definitions/query-latency.ts'
-import type { ConnectionStats } from '../definitions/connection-stats.ts'
-import type { MemoryBreakdown } from '../definitions/server-report.ts'
+import { ALERTS_DUTY, isUnreachable } from '../../protocol/alerts/duties.ts'
+import type { ConnectionStats } from '../../protocol/cluster/connection-stats.ts'
+import type { MemoryBreakdown } from '../../protocol/cluster/server-report.ts'
+import type { HistoryStats } from '../../protocol/history/history-stats.ts'
+import type { QueryLatencies } from '../../protocol/query/query-latency.ts'
 import {
   evaluateProbe,
   getFreshObservation,

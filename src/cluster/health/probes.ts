@@ -1,6 +1,6 @@
-import { type HealthReason, healthReasons } from '../../base/messages/health-reasons.ts'
-import { serverStatuses } from '../../base/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../base/protocol/heartbeat-timing.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../protocol/core/heartbeat-timing.ts'
+import { type HealthReason, healthReasons } from '../../protocol/messages/health-reasons.ts'
+import { serverStatuses } from '../../protocol/messages/server-status.ts'
 import { filterResponsiveReplicas } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 

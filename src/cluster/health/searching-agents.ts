@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import { parseConnectionName } from '../../base/protocol/connection-name.ts'
+import { MAX_SEARCHING_AGENTS, type ServerReport } from '../../protocol/cluster/server-report.ts'
+import { parseConnectionName } from '../../protocol/core/connection-name.ts'
 import { listClients } from '../../store/client/client-list.ts'
-import { MAX_SEARCHING_AGENTS, type ServerReport } from '../definitions/server-report.ts'
 
 const POLL_INTERVAL_MS = 5000
 /** An agent without a master asks the replicas at least every second, and any other at most every 10 s. */

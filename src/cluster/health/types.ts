@@ -1,13 +1,13 @@
-import type { ControllerReason } from '../../base/messages/controller-reasons.ts'
-import type { DutyStatus } from '../../detect/definitions/alerts/duties.ts'
+import type { DutyStatus } from '../../protocol/alerts/duties.ts'
 import type {
   ClientThrottlingStatus,
   ConnectionStats,
   RedisProcess,
-} from '../definitions/connection-stats.ts'
-import type { ServerSummary } from '../definitions/engine-mix.ts'
-import type { CertificateValidity } from '../definitions/installed-certificate.ts'
-import type { RedisReport, SentinelReport } from '../definitions/server-report.ts'
+} from '../../protocol/cluster/connection-stats.ts'
+import type { ServerSummary } from '../../protocol/cluster/engine-mix.ts'
+import type { CertificateValidity } from '../../protocol/cluster/installed-certificate.ts'
+import type { RedisReport, SentinelReport } from '../../protocol/cluster/server-report.ts'
+import type { ControllerReason } from '../../protocol/messages/controller-reasons.ts'
 
 /** The part of a Redis report that the health endpoints need. */
 export type RedisObservation = Pick<

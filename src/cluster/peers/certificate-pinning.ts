@@ -1,4 +1,4 @@
-import { type UnreachableReason, unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../protocol/messages/unreachable-reasons.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 /** Communication with a peer is not possible; `reason` says why. */
@@ -19,7 +19,7 @@ export type ProposedServerSource = () => readonly string[]
 /**
  * Trust on first use, limited to addresses in this server's list: running `add server` here is the operator's
  * consent. A different certificate is rejected until an operator supplies its fingerprint
- * (cluster/api/commands/trust-server.ts), so that no command ever trusts whichever host connected last. So is
+ * (admin/cluster/trust-server.ts), so that no command ever trusts whichever host connected last. So is
  * every certificate of an address that has a pending join line, until the line's token supplies it.
  * @param isAddressProven false if the peer only claims `ip`, as behind masquerading. Anyone can do that, so
  *   its certificate is not pinned until this server has connected to `ip` itself.

@@ -3,27 +3,17 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
-import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
-import { type Destination, readResponseBody, sendRequest } from '../../base/http/client/request.ts'
-import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
-import { unreachableReasons } from '../../base/messages/unreachable-reasons.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { getBoundAddress } from '../../base/platform/net/server-addresses.ts'
-import type { RouteBody } from '../../base/protocol/route.ts'
-import { PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type Destination, readResponseBody, sendRequest } from '../../http/client/request.ts'
 import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
-} from '../../detect/definitions/baseline-commands.ts'
-import {
-  SETTING_WRITE_RPCS,
-  type SettingEdit,
-  type SettingKind,
-  type SettingWriteResult,
-} from '../../settings/framework/setting-writes.ts'
+} from '../../protocol/checks/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -39,11 +29,19 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../definitions/peer.ts'
-import { decodeServerReport, membershipListSchema } from '../definitions/peer-report.ts'
-import type { PeerRoute } from '../definitions/peer-routes.ts'
-import { peerRoutes, redisRelayRoute } from '../definitions/peer-routes.ts'
-import type { ClusterMembership, PeerPollResult } from '../definitions/server-report.ts'
+} from '../../protocol/cluster/peer.ts'
+import { decodeServerReport, membershipListSchema } from '../../protocol/cluster/peer-report.ts'
+import type { ClusterMembership, PeerPollResult } from '../../protocol/cluster/server-report.ts'
+import type { RouteBody } from '../../protocol/core/route.ts'
+import { PROTOCOL_VERSION } from '../../protocol/core/version.ts'
+import { unreachableReasons } from '../../protocol/messages/unreachable-reasons.ts'
+import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
+import {
+  SETTING_WRITE_RPCS,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../settings/setting-writes.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
 import {
@@ -52,6 +50,8 @@ import {
   verifyPeerCertificate,
 } from './certificate-pinning.ts'
 import type { ClusterState } from './cluster-state.ts'
+import type { PeerRoute } from './routes.ts'
+import { peerRoutes, redisRelayRoute } from './routes.ts'
 
 /** A peer that has not responded within this time is shown as unreachable. */
 const PEER_TIMEOUT_MS = 1200

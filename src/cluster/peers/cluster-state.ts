@@ -1,14 +1,14 @@
 import { lstatSync } from 'node:fs'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { readVersionedFile } from '../../base/platform/versioned-files.ts'
-import { findMisplacement, type Misplacement } from '../definitions/misplacement.ts'
+import { findMisplacement, type Misplacement } from '../../protocol/cluster/misplacement.ts'
 import type {
   ClusterChangeProposal,
   ClusterMembership,
   DesiredClusterConfig,
-} from '../definitions/server-report.ts'
+} from '../../protocol/cluster/server-report.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import {
   type ClusterStateFile,
   formatStateFile,

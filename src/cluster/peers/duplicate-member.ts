@@ -1,6 +1,6 @@
 import { getBoundAddress, type ServerAddresses } from '../../base/platform/net/server-addresses.ts'
 import { connectTls, getPeerFingerprint } from '../../base/platform/net/tls-connect.ts'
-import { PEER_PORT } from '../definitions/peer.ts'
+import { PEER_PORT } from '../../protocol/cluster/peer.ts'
 
 /** Delays each start behind a NAT device that drops a server's connections to its own address. */
 const CONNECT_TIMEOUT_MS = 2000

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/platform/clock.ts'
 import type { Logger } from '../../base/platform/log.ts'
-import type { PeerPollResult } from '../definitions/server-report.ts'
+import type { PeerPollResult } from '../../protocol/cluster/server-report.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 interface InvitationDeps {

@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Logger } from '../../base/platform/log.ts'
-import { PEER_PORT } from '../definitions/peer.ts'
+import { PEER_PORT } from '../../protocol/cluster/peer.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 const NETWORK_WAIT_MS = 20_000

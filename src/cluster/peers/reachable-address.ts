@@ -2,7 +2,7 @@ import { isIP, isIPv4 } from 'node:net'
 import { isInContainer } from '../../base/platform/daemon/container.ts'
 import { readIfRegularFile, replaceFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { ClusterHealth } from '../definitions/health.ts'
+import type { ClusterHealth } from '../../protocol/cluster/health.ts'
 import { listLocalAddresses } from './local-address.ts'
 
 /** The name of a standalone server in its own reports, until it is given an address. Not an endpoint. */

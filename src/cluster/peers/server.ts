@@ -3,28 +3,18 @@ import type { Server } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
+import type { Logger } from '../../base/platform/log.ts'
+import { getPeerFingerprint } from '../../base/platform/net/tls-connect.ts'
+import { normalizeIp } from '../../base/text/net/ip.ts'
 import {
   getRemoteAddress,
   limitConnections,
   SLOW_REQUEST_CHECK_INTERVAL_MS,
-} from '../../base/http/connection-limiter.ts'
-import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../base/http/fastify-options.ts'
-import { parseRouteBody } from '../../base/http/serve-route.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../base/http/unexpected-error.ts'
-import { errorToProblem } from '../../base/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../base/messages/problem.ts'
-import type { Logger } from '../../base/platform/log.ts'
-import { getPeerFingerprint } from '../../base/platform/net/tls-connect.ts'
-import type { Route, RouteInput } from '../../base/protocol/route.ts'
-import { normalizeIp } from '../../base/text/net/ip.ts'
-import type { BaselineCommand, BaselineOutcome } from '../../detect/definitions/baseline-commands.ts'
-import {
-  SETTING_WRITE_RPCS,
-  type SettingEdit,
-  type SettingKind,
-  type SettingWriteResult,
-} from '../../settings/framework/setting-writes.ts'
+} from '../../http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { parseRouteBody } from '../../http/serve-route.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
+import type { BaselineCommand, BaselineOutcome } from '../../protocol/checks/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -38,11 +28,19 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../definitions/peer.ts'
-import { encodeServerReport } from '../definitions/peer-report.ts'
-import type { PeerRoute } from '../definitions/peer-routes.ts'
-import { peerRoutes, redisRelayRoute } from '../definitions/peer-routes.ts'
-import type { ServerReport } from '../definitions/server-report.ts'
+} from '../../protocol/cluster/peer.ts'
+import { encodeServerReport } from '../../protocol/cluster/peer-report.ts'
+import type { ServerReport } from '../../protocol/cluster/server-report.ts'
+import type { Route, RouteInput } from '../../protocol/core/route.ts'
+import { errorToProblem } from '../../protocol/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../protocol/messages/problem.ts'
+import {
+  SETTING_WRITE_RPCS,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../settings/setting-writes.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import {
   type ProposedServerSource,
@@ -52,6 +50,8 @@ import {
 import type { ClusterState } from './cluster-state.ts'
 import { PeerSources } from './peer-sources.ts'
 import { spliceSockets } from './replication-relay.ts'
+import type { PeerRoute } from './routes.ts'
+import { peerRoutes, redisRelayRoute } from './routes.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { ipSchema, serverOrderSchema } from '../../base/messages/schemas.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { ipSchema, serverOrderSchema } from '../../protocol/values/schemas.ts'
 
 const schema = z.object({
   desired: z

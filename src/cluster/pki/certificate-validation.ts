@@ -2,10 +2,10 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { errorMessage } from '../../base/platform/log.ts'
-import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { CertificateValidity } from '../definitions/installed-certificate.ts'
+import type { CertificateValidity } from '../../protocol/cluster/installed-certificate.ts'
+import { MAX_KEY_FILE_BYTES } from '../../protocol/cluster/local-api.ts'
 
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1'
 

@@ -1,6 +1,6 @@
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { ServerReport } from '../definitions/server-report.ts'
+import type { ServerReport } from '../../protocol/cluster/server-report.ts'
 import { type CertificateDetails, describeCertificate } from './certificate-validation.ts'
 import type { ServerTlsIdentity } from './identity.ts'
 import { InstalledCertificate } from './installed-certificate.ts'

@@ -7,7 +7,7 @@ import {
   writeRecoveryCopy,
 } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { HTTPS_SERVER_NAME } from '../definitions/connection-stats.ts'
+import { HTTPS_SERVER_NAME } from '../../protocol/cluster/connection-stats.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 
 /** The key and self-signed certificate that identify this server to its peers, created at first start. */

@@ -3,9 +3,9 @@ import { dirname } from 'node:path'
 import { readFileIfExists, readIfRegularFile, replaceFile, syncDirectory } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { MAX_KEY_FILE_BYTES } from '../../base/protocol/local-api.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { classifyCertificate } from '../definitions/installed-certificate.ts'
+import { classifyCertificate } from '../../protocol/cluster/installed-certificate.ts'
+import { MAX_KEY_FILE_BYTES } from '../../protocol/cluster/local-api.ts'
 import {
   type CertificateDetails,
   combinePemFiles,

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { HTTPS_SERVER_NAME } from '../definitions/connection-stats.ts'
+import { HTTPS_SERVER_NAME } from '../../protocol/cluster/connection-stats.ts'
 
 /** Bounds the size of the certificate on a host with very many addresses. */
 const MAX_NAMES = 100

@@ -5,7 +5,11 @@ import { readRedisAccount, readServiceAccount } from '../../base/platform/accoun
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { HTTPS_CERT_SUBJECT, HTTPS_SERVER_NAME, REDIS_CERT_SUBJECT } from '../definitions/connection-stats.ts'
+import {
+  HTTPS_CERT_SUBJECT,
+  HTTPS_SERVER_NAME,
+  REDIS_CERT_SUBJECT,
+} from '../../protocol/cluster/connection-stats.ts'
 import type { ServerTlsIdentity } from './identity.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 

@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { Logger } from '../../base/platform/log.ts'
-import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
+import { POLLED_OWNER } from '../../protocol/poller/poll-status.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAssignments, readDeviceReach, readPollers } from '../../store/read/pollers.ts'
 import { removeHosts } from '../../store/settings/remove-hosts.ts'

@@ -1,4 +1,4 @@
-import type { DeviceReach } from '../../poller/definitions/poll-status.ts'
+import type { DeviceReach } from '../../protocol/poller/poll-status.ts'
 
 /** Each move costs a login and a full sync, so a poller that returns gets its share gradually. */
 const MAX_BALANCING_MOVES = 20

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { encodeMonitoredAddresses } from '../../agent/definitions/monitored-addresses.ts'
+import { encodeMonitoredAddresses } from '../../protocol/agent/monitored-addresses.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAcceptedHosts } from '../../store/read/acceptance.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'

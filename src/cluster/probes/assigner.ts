@@ -5,8 +5,8 @@ import {
   MAX_ASSIGNED_PAIRS,
   splitAssignment,
   toPairKey,
-} from '../../agent/definitions/probe-assignment.ts'
-import { isRecent } from '../../base/protocol/recency.ts'
+} from '../../protocol/agent/probe-assignment.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAcceptedHosts } from '../../store/read/acceptance.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'

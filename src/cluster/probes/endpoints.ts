@@ -1,5 +1,3 @@
-import { type AssignedPair, probePairSchema } from '../../agent/definitions/probe-assignment.ts'
-import { isRecent } from '../../base/protocol/recency.ts'
 import {
   containsSubnet,
   formatIp,
@@ -7,6 +5,8 @@ import {
   parsePrefix,
   toNetworkAddress,
 } from '../../base/text/net/ip.ts'
+import { type AssignedPair, probePairSchema } from '../../protocol/agent/probe-assignment.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
 import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
 import { isPhysicalPortName } from '../../tables/link/link.ts'
 import { forEachInSlices } from './time-slices.ts'

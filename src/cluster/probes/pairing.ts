@@ -4,7 +4,7 @@ import {
   MAX_ASSIGNED_PAIRS,
   MAX_ASSIGNED_SOURCES,
   toPairKey,
-} from '../../agent/definitions/probe-assignment.ts'
+} from '../../protocol/agent/probe-assignment.ts'
 import type { Endpoint } from './endpoints.ts'
 import { forEachInSlices } from './time-slices.ts'
 

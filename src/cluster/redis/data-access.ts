@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { attempt } from '../../base/attempt.ts'
 import { readRedisAccount, readUserName } from '../../base/platform/accounts.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import type { DeniedFile } from '../../protocol/cluster/data-version.ts'
 import {
   AOF_DIRECTORY,
   AOF_MANIFEST,
@@ -10,7 +11,6 @@ import {
   parseAofManifest,
   readAofManifest,
 } from '../../store/aof/format.ts'
-import type { DeniedFile } from '../definitions/data-version.ts'
 import { runAsRedisUser } from './data-directory.ts'
 
 /** Takes pairs of a `test` operator and a path, and prints the first path that fails. */

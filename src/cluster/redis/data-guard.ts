@@ -6,11 +6,6 @@ import { listDirectory, readFileIfExists, replaceFile, syncDirectory } from '../
 import type { Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
-import { AOF_DIRECTORY, AOF_MANIFEST } from '../../store/aof/format.ts'
-import { type AofInspection, inspectAof } from '../../store/aof/inspect.ts'
-import { recordRepairedAof } from '../../store/aof/live-aof.ts'
-import type { AofCut } from '../../store/aof/repair.ts'
-import { hasPositionFile, NO_DATA_VERSION, readSyncedPosition } from '../../store/aof/synced-position.ts'
 import {
   type DataDamage,
   type DataVersion,
@@ -18,8 +13,13 @@ import {
   formatDeniedFile,
   type OwedData,
   owedDataSchema,
-} from '../definitions/data-version.ts'
-import type { ServerReport } from '../definitions/server-report.ts'
+} from '../../protocol/cluster/data-version.ts'
+import type { ServerReport } from '../../protocol/cluster/server-report.ts'
+import { AOF_DIRECTORY, AOF_MANIFEST } from '../../store/aof/format.ts'
+import { type AofInspection, inspectAof } from '../../store/aof/inspect.ts'
+import { recordRepairedAof } from '../../store/aof/live-aof.ts'
+import type { AofCut } from '../../store/aof/repair.ts'
+import { hasPositionFile, NO_DATA_VERSION, readSyncedPosition } from '../../store/aof/synced-position.ts'
 import { describeDeniedFile, findDeniedFile } from './data-access.ts'
 import {
   type AofProblem,

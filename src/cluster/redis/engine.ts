@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
+import type { StoreEngine } from '../../protocol/values/engine.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
-import type { StoreEngine } from '../definitions/engine.ts'
 
 /** A dump ends with its RDB version (2 bytes) and a checksum (8 bytes). */
 const DUMP_TRAILER_BYTES = 10

@@ -3,8 +3,8 @@ import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
 import { formatEndpoint, stripBrackets } from '../../base/text/net/endpoint.ts'
 import { toClientSubnet } from '../../base/text/net/ip.ts'
+import type { RedisProcess } from '../../protocol/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../store/client/constants.ts'
-import type { RedisProcess } from '../definitions/connection-stats.ts'
 
 const run = promisify(execFile)
 

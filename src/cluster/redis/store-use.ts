@@ -5,8 +5,8 @@ import { hostname } from 'node:os'
 import { readIfRegularFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import type { MonitoredCounts } from '../../protocol/cluster/server-report.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import type { MonitoredCounts } from '../definitions/server-report.ts'
 
 const CHANNEL_ID_CHARS = 12
 

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { type Clock, SYSTEM_CLOCK } from '../../base/platform/clock.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 

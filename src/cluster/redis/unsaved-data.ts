@@ -1,6 +1,6 @@
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
+import type { ServerReport, UnsavedData } from '../../protocol/cluster/server-report.ts'
 import { AofFlushError, type FlushFailureKind } from '../../store/aof/flush-error.ts'
-import type { ServerReport, UnsavedData } from '../definitions/server-report.ts'
 
 /** A busy disk can delay flushes for seconds. Only a longer delay is reported. */
 const STALL_GRACE_MS = 10_000

@@ -4,7 +4,6 @@ import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../base/config/secrets.ts'
 import { decodeUserText } from '../../base/config/text-decoding.ts'
-import { callRoute } from '../../base/http/client/call-route.ts'
 import { isInContainer } from '../../base/platform/daemon/container.ts'
 import { createSupervisor } from '../../base/platform/daemon/supervisor.ts'
 import { listDirectory, openUntrustedFile } from '../../base/platform/files.ts'
@@ -12,19 +11,20 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { filterServices } from '../../base/platform/service-catalog.ts'
 import { findEngineProgram } from '../../base/platform/store-engine.ts'
-import type { Route } from '../../base/protocol/route.ts'
-import { historyStatsRoute } from '../../history/definitions/routes.ts'
-import { connectAsAdmin } from '../../store/client/admin-connection.ts'
-import { SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
-import { connectAsReader } from '../../store/client/local-connection.ts'
-import { VERSION } from '../../version.ts'
-import { showBackupsRoute } from '../definitions/backup-routes.ts'
+import { VERSION } from '../../base/version.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { showBackupsRoute } from '../../protocol/cluster/backup-routes.ts'
 import {
   clusterViewRoute,
   failoverHistoryRoute,
   showServerConfigRoute,
   showServersRoute,
-} from '../definitions/routes.ts'
+} from '../../protocol/cluster/routes.ts'
+import type { Route } from '../../protocol/core/route.ts'
+import { historyStatsRoute } from '../../protocol/history/routes.ts'
+import { connectAsAdmin } from '../../store/client/admin-connection.ts'
+import { SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
+import { connectAsReader } from '../../store/client/local-connection.ts'
 
 /** Only the tail of each log is included: days on a quiet server, hours on a busy one. */
 const MAX_LOG_BYTES = 2 << 20

@@ -1,8 +1,8 @@
 /** Lists the agents and readers that an upgrade affects, by querying the installed release's CLI. */
 import { execFile } from 'node:child_process'
-import { isSupportedProtocol } from '../../base/protocol/version.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { isSupportedProtocol } from '../../protocol/core/version.ts'
 
 const COMMAND_TIMEOUT_MS = 20_000
 const MAX_OUTPUT_BYTES = 2 ** 28

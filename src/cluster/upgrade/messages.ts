@@ -1,6 +1,6 @@
-import { MIN_PROTOCOL_VERSION, MIN_RELEASE } from '../../base/protocol/version.ts'
 import { joinWithAnd } from '../../base/text/format/short-list.ts'
-import { VERSION } from '../../version.ts'
+import { VERSION } from '../../base/version.ts'
+import { MIN_PROTOCOL_VERSION, MIN_RELEASE } from '../../protocol/core/version.ts'
 import type { AffectedClients } from './clients.ts'
 import type { PeerStatus } from './peers.ts'
 

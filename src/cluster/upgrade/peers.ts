@@ -5,13 +5,13 @@
 import { X509Certificate } from 'node:crypto'
 import { connect } from 'node:net'
 import { attempt } from '../../base/attempt.ts'
-import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
-import { readResponseBody, sendRequest } from '../../base/http/client/request.ts'
 import { readFileIfExists } from '../../base/platform/files.ts'
 import { isAddressMissing } from '../../base/platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { MIN_PROTOCOL_VERSION } from '../../base/protocol/version.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { readResponseBody, sendRequest } from '../../http/client/request.ts'
+import { MIN_PROTOCOL_VERSION } from '../../protocol/core/version.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../store/client/constants.ts'
 
 /** Where every earlier release serves its report. The current declaration would bring zod into the bundle. */

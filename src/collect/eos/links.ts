@@ -1,6 +1,6 @@
 /** Links, ports, their counters and their LLDP neighbors. */
 
-import type { HardwareSample } from '../../stats/definitions/samples.ts'
+import type { HardwareSample } from '../../protocol/stats/samples.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatSpeed, physicalPortTable } from '../../tables/link/port.ts'

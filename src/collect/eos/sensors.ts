@@ -1,6 +1,6 @@
 /** Temperatures, fans, power supplies and transceivers. */
 
-import type { OpticsSample, SensorSample } from '../../stats/definitions/samples.ts'
+import type { OpticsSample, SensorSample } from '../../protocol/stats/samples.ts'
 import { sensorsTable } from '../../tables/host/sensors.ts'
 import type { PartialRow } from '../readings.ts'
 import { buildRows } from '../vendors/rows.ts'

@@ -1,6 +1,6 @@
 /** Temperatures, fans, power supplies and transceivers. */
 
-import type { OpticsReading, OpticsSample, SensorSample } from '../../stats/definitions/samples.ts'
+import type { OpticsReading, OpticsSample, SensorSample } from '../../protocol/stats/samples.ts'
 import { sensorsTable } from '../../tables/host/sensors.ts'
 import { buildRows } from '../vendors/rows.ts'
 import type { ParsedRows } from '../vendors/vendor.ts'

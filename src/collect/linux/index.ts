@@ -1,7 +1,7 @@
 import { createLinuxConfigTables } from './config/config.ts'
 import type { LinuxTableDefinition } from './core/linux-table.ts'
 import { createLinuxConnectionLimitTable } from './filter/connection-limit.ts'
-import { linuxKubeServiceTable } from './filter/kube-proxy/kube-service.ts'
+import { linuxKubeServiceTable } from './filter/kube-service.ts'
 import { createLinuxPacketFilterTable } from './filter/packet-filter.ts'
 import { linuxRulesetTable } from './filter/ruleset.ts'
 import { linuxContainerdTable } from './host/containerd.ts'

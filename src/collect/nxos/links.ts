@@ -1,6 +1,6 @@
 /** Links, ports and their counters. */
 
-import type { HardwareSample } from '../../stats/definitions/samples.ts'
+import type { HardwareSample } from '../../protocol/stats/samples.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { formatSpeed, physicalPortTable } from '../../tables/link/port.ts'
 import type { PollResult, PortCounters } from '../driver.ts'

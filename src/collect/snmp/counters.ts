@@ -1,6 +1,6 @@
 /** The speed and the counters of ports, from IF-MIB and EtherLike-MIB. */
 
-import type { HardwareSample } from '../../stats/definitions/samples.ts'
+import type { HardwareSample } from '../../protocol/stats/samples.ts'
 import { isKnownSpeed } from '../../tables/link/port.ts'
 import type { PortCounters } from '../driver.ts'
 import { IF_ENTRY, IF_X_ENTRY, type InterfaceDirectory } from './interfaces.ts'

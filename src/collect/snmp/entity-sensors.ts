@@ -1,6 +1,6 @@
 /** Measurements, from ENTITY-SENSOR-MIB or Cisco's forerunner of it, with the vendors' temperature limits. */
 
-import type { SensorSample } from '../../stats/definitions/samples.ts'
+import type { SensorSample } from '../../protocol/stats/samples.ts'
 import {
   isRealFanSpeed,
   isRealTemperature,

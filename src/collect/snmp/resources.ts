@@ -1,7 +1,7 @@
 /** CPU and memory, each from the first entry of the device's profile that has a value. */
 
+import type { ResourceSample } from '../../protocol/stats/samples.ts'
 import type { CpuSource, MemorySource } from '../../settings/devices/profile.ts'
-import type { ResourceSample } from '../../stats/definitions/samples.ts'
 import type { MibReader } from './mib-reader.ts'
 import type { MergedProfile } from './profiles/profile-set.ts'
 import { type CatalogRow, RowCatalog, toMeasurement } from './row-catalog.ts'

@@ -1,7 +1,7 @@
 /** The sensors table, from the standard MIB and from the device's profile. */
 
+import type { SensorSample } from '../../protocol/stats/samples.ts'
 import { type SensorSource, STATE_PATTERN } from '../../settings/devices/profile.ts'
-import type { SensorSample } from '../../stats/definitions/samples.ts'
 import { isRealReading } from '../../tables/host/sensor-devices.ts'
 import { sensorsTable, UNMAPPED_STATE_MESSAGE } from '../../tables/host/sensors.ts'
 import type { TableReading } from '../driver.ts'

@@ -1,13 +1,13 @@
 import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
+import { BASELINE_SERIES } from '../../protocol/checks/baseline.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
   parseLogEntry,
   parseStoredRowText,
   type RawStreamEntry,
-} from '../../base/protocol/batch.ts'
-import { BASELINE_SERIES } from '../../detect/definitions/baseline.ts'
-import { OBSERVED_TABLES } from '../../detect/definitions/events/system-events.ts'
+} from '../../protocol/core/batch.ts'
+import { OBSERVED_TABLES } from '../../protocol/events/system-events.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'

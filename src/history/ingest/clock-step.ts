@@ -1,11 +1,11 @@
 import { CLOCK_TOLERANCE_MS, toSettledTime } from '../../base/platform/clock.ts'
 import type { Logger } from '../../base/platform/log.ts'
-import { type ChangeLogEntry, getEntryTime } from '../../base/protocol/batch.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import type { HistoryGap } from '../../query/definitions/store-reader.ts'
-import { redateHistory } from '../maintenance/redate.ts'
+import { type ChangeLogEntry, getEntryTime } from '../../protocol/core/batch.ts'
+import type { HistoryGap } from '../../protocol/store/read-model.ts'
 import type { GapRange } from '../storage/coverage-metadata.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
+import { redateHistory } from '../storage/redate.ts'
 
 /** A longer pause before an older reading is no jump: the history is catching up with a quiet log. */
 const RECENT_MS = 60_000

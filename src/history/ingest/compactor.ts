@@ -1,4 +1,4 @@
-import { SERVER_WRITTEN_TABLES } from '../../detect/definitions/events/system-events.ts'
+import { SERVER_WRITTEN_TABLES } from '../../protocol/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
 import {
   createEmptyChunk,

@@ -1,14 +1,14 @@
 import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
 import type { Logger } from '../../base/platform/log.ts'
+import { formatAge } from '../../base/text/format/duration.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
   parseLogEntry,
   type RawStreamEntry,
-} from '../../base/protocol/batch.ts'
-import { isEntryBefore, parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { formatAge } from '../../base/text/format/duration.ts'
-import type { HistoryGap } from '../../query/definitions/store-reader.ts'
+} from '../../protocol/core/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
+import type { HistoryGap } from '../../protocol/store/read-model.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
 import { readOldestRetainedId, readReplicationId } from '../../store/client/stream.ts'

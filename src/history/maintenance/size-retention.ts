@@ -1,10 +1,10 @@
 import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Logger } from '../../base/platform/log.ts'
-import { BYTES_PER_GB, resolveLimits } from '../../settings/limits/schema.ts'
+import { BYTES_PER_GB, resolveLimits } from '../../protocol/values/limits.ts'
 import { CLUSTER_STATUS_PSEUDO_HOST, PLACEHOLDER_AGENT_STATUS } from '../ingest/agent-status-recorder.ts'
+import { toQuarantinePath } from '../storage/corruption-recovery.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
-import { toQuarantinePath } from './corruption-recovery.ts'
 import { pruneBefore } from './time-retention.ts'
 
 const MAX_DISK_FRACTION = 1 / 3

@@ -1,4 +1,4 @@
-import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../settings/limits/schema.ts'
+import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../protocol/values/limits.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 

@@ -1,9 +1,10 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
-import { BASELINE_SERIES, type BaselineRows } from '../../detect/definitions/baseline.ts'
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
+import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
+import { BASELINE_SERIES, type BaselineRows } from '../../protocol/checks/baseline.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../protocol/events/system-events.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { addUncollectedTables } from '../../protocol/query/uncollected-tables.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -12,8 +13,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../query/definitions/store-reader.ts'
-import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
+} from '../../protocol/store/read-model.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'

@@ -1,5 +1,5 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import type { StoredRowText } from '../../base/protocol/batch.ts'
+import type { StoredRowText } from '../../protocol/core/batch.ts'
 
 /** The rows of one table of one host, by key. */
 export type TableRowsByKey = Map<string, StoredRowText>

@@ -1,5 +1,5 @@
-import type { HistoryGap } from '../../query/definitions/store-reader.ts'
-import type { LimitOverrides } from '../../settings/limits/schema.ts'
+import type { HistoryGap } from '../../protocol/store/read-model.ts'
+import type { LimitOverrides } from '../../protocol/values/limits.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 /** How far the log has been consumed. The property names are stored as keys of the `mark` table. */

@@ -1,4 +1,4 @@
-import { isEntryBefore, parseEntryTime } from '../../base/protocol/entry-id.ts'
+import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
 import type { StoredLogEntry } from './history-db.ts'
 
 /**

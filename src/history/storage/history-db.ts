@@ -1,4 +1,4 @@
-import type { ChangeLogEntry } from '../../base/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../protocol/core/batch.ts'
 import { AgentStatusHistory } from './agent-status-history.ts'
 import { installChangeJournal } from './backup-change-journal.ts'
 import { ChunkDecoder, CorruptChunkError, type HistoryChunk, type RowKeyFilter } from './chunk.ts'

@@ -4,10 +4,10 @@ import { zstdDecompressSync } from 'node:zlib'
 import type { SystemdNotifier } from '../../base/platform/daemon/sd-notify.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { FORMAT_VERSIONS } from '../../base/platform/storage-format.ts'
-import { parseStoredRowText } from '../../base/protocol/batch.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { isUnusableFileError, quarantineAndResetHistory } from '../maintenance/corruption-recovery.ts'
+import { parseStoredRowText } from '../../protocol/core/batch.ts'
 import { encodeChunk, type HistoryChunk, isCorruptDataError, type TableRowsByKey } from './chunk.ts'
+import { isUnusableFileError, quarantineAndResetHistory } from './corruption-recovery.ts'
 import { probeFormatVersion } from './sqlite.ts'
 
 type OnProgress = () => Promise<void>

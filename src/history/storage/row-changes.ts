@@ -1,6 +1,6 @@
-import { parseBatchPayload } from '../../base/protocol/batch.ts'
-import { parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../detect/definitions/events/system-events.ts'
+import { parseBatchPayload } from '../../protocol/core/batch.ts'
+import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../protocol/events/system-events.ts'
 import type { RowChange } from './chunk.ts'
 import type { StoredLogEntry } from './history-db.ts'
 

@@ -1,4 +1,4 @@
-import type { HistoryPeerRequest } from '../../cluster/definitions/peer.ts'
+import type { HistoryPeerRequest } from '../../protocol/cluster/peer.ts'
 import { COMPACTION_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
 import { SCAN_YIELD_INTERVAL_MS } from '../read/change-scan.ts'
 import { decodeChunk, encodeChunk, type RowChange, trimChunkStart } from '../storage/chunk.ts'

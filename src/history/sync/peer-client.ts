@@ -1,11 +1,11 @@
-import { callRoute } from '../../base/http/client/call-route.ts'
-import { fetchPeerAddresses } from '../../base/http/client/peer-addresses.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { fetchPeerAddresses } from '../../http/client/peer-addresses.ts'
 import {
   type HistoryPeerRequest,
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
-} from '../../cluster/definitions/peer.ts'
-import { relayHistoryRoute } from '../../query/definitions/relay-routes.ts'
+} from '../../protocol/cluster/peer.ts'
+import { relayHistoryRoute } from '../../protocol/query/relay-routes.ts'
 import type { HistoryPeers } from './backfill.ts'
 
 /** Allows for the request being relayed by both servers' cts-auth. */

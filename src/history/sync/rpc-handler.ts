@@ -1,9 +1,13 @@
 import type { Server } from 'node:http'
-import { createJsonRpcServer, parseRpcRequest } from '../../base/http/json-rpc-server.ts'
 import type { Logger } from '../../base/platform/log.ts'
-import type { HistoryPeerResponse } from '../../cluster/definitions/peer.ts'
-import type { HistoryStats } from '../definitions/history-stats.ts'
-import { historyStatsRoute, readHistoryRoute, reportCorruptChunkRoute } from '../definitions/routes.ts'
+import { createJsonRpcServer, parseRpcRequest } from '../../http/json-rpc-server.ts'
+import type { HistoryPeerResponse } from '../../protocol/cluster/peer.ts'
+import type { HistoryStats } from '../../protocol/history/history-stats.ts'
+import {
+  historyStatsRoute,
+  readHistoryRoute,
+  reportCorruptChunkRoute,
+} from '../../protocol/history/routes.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import type { HistoryDb } from '../storage/history-db.ts'

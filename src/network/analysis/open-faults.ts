@@ -1,4 +1,4 @@
-import type { AlertCondition } from '../../detect/definitions/alerts/condition.ts'
+import type { AlertCondition } from '../../protocol/alerts/condition.ts'
 import { describeWiring } from '../cabling/wiring.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Failure, ImpactFinding } from './failure.ts'

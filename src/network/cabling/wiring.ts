@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { PortName, Wiring } from '../../detect/definitions/alerts/diagnosis.ts'
+import type { PortName, Wiring } from '../../protocol/alerts/diagnosis.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { CableGraph } from './cable-graph.ts'
 import { describeNode, RoutedPorts } from './data-ports.ts'

@@ -1,5 +1,5 @@
 import { parsePrefix } from '../../base/text/net/ip.ts'
-import { STABLE_MS } from '../../detect/definitions/alerts/timing.ts'
+import { STABLE_MS } from '../../protocol/alerts/timing.ts'
 import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
 import {
   type BaselineSource,

@@ -5,7 +5,7 @@ import {
   BASELINE_REVISION_KEY,
   type BaselineEdit,
   type BaselineRows,
-} from '../../detect/definitions/baseline.ts'
+} from '../../protocol/checks/baseline.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'
 import { type Attachment, EdgeMemory } from '../state/edge-memory.ts'

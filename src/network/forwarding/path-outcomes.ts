@@ -1,13 +1,13 @@
 /** The message catalogs of a trace. Messages are phrases without a final period. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { type CatalogValue, defineCatalog, defineMessage } from '../../base/messages/catalog.ts'
+import { type CatalogValue, defineCatalog, defineMessage } from '../../protocol/messages/catalog.ts'
 import {
   numberFactSchema,
   optionalField,
   safeNameSchema,
   safeTextSchema,
-} from '../../base/messages/schemas.ts'
+} from '../../protocol/values/schemas.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import type { NodeRule } from './packet.ts'
 import type { PartialPath, PathStop, TracePath } from './path.ts'

@@ -1,4 +1,4 @@
-import type { MessageJson } from '../../base/messages/catalog.ts'
+import type { MessageJson } from '../../protocol/messages/catalog.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { Mark } from '../filtering/marks.ts'
 import type { Packet } from './packet.ts'

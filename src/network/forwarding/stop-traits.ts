@@ -1,5 +1,5 @@
 /** What logic needs to know of the reason for which a packet stops. Its sentence is only for people. */
-import type { MessageJson } from '../../base/messages/catalog.ts'
+import type { MessageJson } from '../../protocol/messages/catalog.ts'
 import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { PartialPath, PathStop } from './path.ts'
 import type { DropReason, PathWarning, UntraceableReason } from './path-outcomes.ts'

@@ -1,4 +1,4 @@
-import { isRecent } from '../../base/protocol/recency.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { probeTable } from '../../tables/l3/probe.ts'

@@ -1,8 +1,8 @@
-import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
-import { MIN_RELEASE } from '../../base/protocol/version.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import type { DeviceState } from '../../poller/definitions/device-state.ts'
-import type { AgentRecord, StoreHealth } from '../../query/definitions/store-reader.ts'
+import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import { MIN_RELEASE } from '../../protocol/core/version.ts'
+import type { DeviceState } from '../../protocol/poller/device-state.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000
 

@@ -1,11 +1,11 @@
-import type { BaselineRows } from '../../detect/definitions/baseline.ts'
+import type { BaselineRows } from '../../protocol/checks/baseline.ts'
 import type {
   AgentRecord,
   RowPage,
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../query/definitions/store-reader.ts'
+} from '../../protocol/store/read-model.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'

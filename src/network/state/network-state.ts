@@ -1,9 +1,9 @@
-import type { ClusterView } from '../../base/protocol/local-api.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { HostResolver } from '../../base/text/net/neighbor-identity.ts'
-import type { BaselineRows } from '../../detect/definitions/baseline.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../query/definitions/store-reader.ts'
+import type { BaselineRows } from '../../protocol/checks/baseline.ts'
+import type { ClusterView } from '../../protocol/cluster/local-api.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/store/read-model.ts'
 import {
   type FieldValue,
   formatRowKey,

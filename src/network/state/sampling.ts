@@ -1,7 +1,7 @@
 /** How far the rows of a polled device lag behind the device. */
 
-import { isRecent } from '../../base/protocol/recency.ts'
-import { POLL_INTERVALS_MS } from '../../poller/definitions/poll-status.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
+import { POLL_INTERVALS_MS } from '../../protocol/poller/poll-status.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'

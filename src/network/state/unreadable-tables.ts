@@ -1,11 +1,11 @@
-import { describeUnseenSubject } from '../../agent/definitions/missing-tools.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
+import { describeUnseenSubject } from '../../protocol/agent/missing-tools.ts'
 import {
   type AgentRecord,
   isNotCollectedYet,
   NOT_COLLECTED_YET,
   type StoreHealth,
-} from '../../query/definitions/store-reader.ts'
+} from '../../protocol/store/read-model.ts'
 import { findTable } from '../../tables/index.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 

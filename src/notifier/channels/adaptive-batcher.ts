@@ -1,4 +1,4 @@
-import type { Channel, Notification, SendResult } from './types.ts'
+import type { Channel, Notification, SendResult } from '../channel.ts'
 
 /** The result of sending one message. `problem` never contains secrets. */
 export type DeliveryResult =

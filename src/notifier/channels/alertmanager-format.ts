@@ -1,14 +1,14 @@
 import { shortenAtClause } from '../../base/text/format/clauses.ts'
-import { isNotice } from '../definitions/notifications.ts'
-import { buildPage, formatPageBody } from '../page/page.ts'
+import { isNotice } from '../../protocol/alerts/notifications.ts'
+import type { Event, Severity } from '../channel.ts'
 import {
   defuseBrackets,
   defuseMentions,
   formatIsoTimeOrEpoch,
   toSingleLine,
   truncateMessage,
-} from './format.ts'
-import type { Event, Severity } from './types.ts'
+} from '../page/format.ts'
+import { buildPage, formatPageBody } from '../page/page.ts'
 
 /** An alert of the Alertmanager API v2. Its labels are its identity. */
 export interface PostableAlert {

@@ -1,10 +1,10 @@
 import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
+import { type Channel, type Notification, SEVERITIES, type SendResult, type Severity } from '../channel.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import { type PostableAlert, toEndedAlert, toFiringAlert, toSupersededAlert } from './alertmanager-format.ts'
 import { HttpPoster } from './http-post.ts'
 import type { ChannelContext, IntegrationType } from './integration-type.ts'
-import { type Channel, type Notification, SEVERITIES, type SendResult, type Severity } from './types.ts'
 
 const ALERTS_PATH = '/api/v2/alerts'
 /** The batch size of Prometheus, which proxies in front of Alertmanager are sized for. */

@@ -1,5 +1,5 @@
 import { parseCertificates } from '../../base/text/net/credential-formats.ts'
-import { toSingleLine } from './format.ts'
+import { toSingleLine } from '../page/format.ts'
 
 /** Returns e.g. `CN=Example CA (expires 2030-01-01)`. */
 export function describeCa(text: string): string {

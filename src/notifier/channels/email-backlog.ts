@@ -1,6 +1,6 @@
 import { toSettledTime } from '../../base/platform/clock.ts'
+import type { Backlog, Notification, SendResult, SettledNotification } from '../channel.ts'
 import { AdaptiveBatcher, type DeliveryFailure, type DeliveryResult } from './adaptive-batcher.ts'
-import type { Backlog, Notification, SendResult, SettledNotification } from './types.ts'
 
 /** Greylisting usually lasts 1 to 5 minutes. */
 const RETRY_INTERVAL_MS = 60_000

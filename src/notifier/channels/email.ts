@@ -5,13 +5,13 @@ import { isProgrammingError } from '../../base/platform/log.ts'
 import { trustSystemCas } from '../../base/platform/net/trusted-cas.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
+import type { Notification } from '../channel.ts'
+import { formatSeverityCounts, summarizeBatch } from '../page/format.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
 import { EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
-import { formatSeverityCounts, summarizeBatch } from './format.ts'
 import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { chooseGreetingName } from './mail-greeting.ts'
 import { classifySmtpError, isPermanentSmtpError, type SmtpError } from './smtp-errors.ts'
-import type { Notification } from './types.ts'
 
 type EmailSettings = IntegrationOfType<'email'>
 

@@ -1,6 +1,7 @@
 import { hasLostSecret } from '../../settings/framework/lost-secret.ts'
 import { type Integration, listSecretKeys } from '../../settings/notifier/channel-types.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
+import { type Channel, type Event, SEVERITIES } from '../channel.ts'
 import { alertmanagerIntegration } from './alertmanager.ts'
 import { describeCa } from './ca.ts'
 import { emailIntegration } from './email.ts'
@@ -10,7 +11,6 @@ import { createLostSecretChannel } from './lost-secret.ts'
 import { pagerDutyIntegration } from './pagerduty.ts'
 import { slackIntegration } from './slack.ts'
 import { createSyslogChannel } from './syslog.ts'
-import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook.ts'
 
 const INTEGRATION_TYPES: { readonly [Type in Integration['type']]: IntegrationType<Type> } = {

@@ -1,7 +1,7 @@
-import type { ProxyEnvironment } from '../../base/http/client/proxy.ts'
 import type { Logger } from '../../base/platform/log.ts'
+import type { ProxyEnvironment } from '../../http/client/proxy.ts'
 import type { Integration, IntegrationOfType } from '../../settings/notifier/channel-types.ts'
-import type { Channel } from './types.ts'
+import type { Channel } from '../channel.ts'
 
 export interface ChannelContext {
   /** The hostname of this telemetry server. */

@@ -2,9 +2,9 @@ import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { errorMessage, isProgrammingError } from '../../base/platform/log.ts'
+import type { Channel, Notification, SendResult } from '../channel.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { formatLogFileLine } from './syslog-format.ts'
-import type { Channel, Notification, SendResult } from './types.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
 

@@ -1,4 +1,4 @@
-import type { Channel } from './types.ts'
+import type { Channel } from '../channel.ts'
 
 export const LOST_SECRET_PROBLEM = 'its secret is lost; for the command to enter it again, run: netq status'
 

@@ -1,4 +1,5 @@
-import { isNotice } from '../definitions/notifications.ts'
+import { isNotice } from '../../protocol/alerts/notifications.ts'
+import type { Backlog, Notification, SendResult, SettledNotification } from '../channel.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { type DeliveryResult, toFailedResult } from './adaptive-batcher.ts'
 import type { PagerDutyBudget } from './pagerduty-budget.ts'
@@ -8,7 +9,6 @@ import {
   toPagerDutyEvent,
   toPagerDutyResolve,
 } from './pagerduty-format.ts'
-import type { Backlog, Notification, SendResult, SettledNotification } from './types.ts'
 
 /** More triggers at once become one incident, which is more useful than that many pages. */
 const MAX_INDIVIDUAL_TRIGGERS = 50

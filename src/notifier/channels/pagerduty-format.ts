@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
-import type { AlertDetails } from '../definitions/notifications.ts'
-import { buildPage, type Page } from '../page/page.ts'
-import { MAX_TITLE_CHARS } from '../page/title.ts'
+import type { AlertDetails } from '../../protocol/alerts/notifications.ts'
+import { type Event, type Notification, SEVERITIES } from '../channel.ts'
 import {
   formatIsoTimeOrEpoch,
   formatSeverityCounts,
   summarizeBatch,
   toSingleLine,
   truncateMessage,
-} from './format.ts'
-import { type Event, type Notification, SEVERITIES } from './types.ts'
+} from '../page/format.ts'
+import { buildPage, type Page } from '../page/page.ts'
+import { MAX_TITLE_CHARS } from '../page/title.ts'
 
 /** PagerDuty accepts 512 KB per event. The rest is reserved for the fields around the event list. */
 const MAX_BURST_BYTES = 500 * 1024

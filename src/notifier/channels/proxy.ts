@@ -1,4 +1,4 @@
-import { isProxyVariableIgnored, type ProxyEnvironment } from '../../base/http/client/proxy.ts'
+import { isProxyVariableIgnored, type ProxyEnvironment } from '../../http/client/proxy.ts'
 
 /** Returns a warning for each variable that is skipped. It omits the value, which can hold a password. */
 export function listProxyWarnings(env: ProxyEnvironment): string[] {

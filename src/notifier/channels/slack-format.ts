@@ -1,4 +1,12 @@
 import { shortenAtClause } from '../../base/text/format/clauses.ts'
+import type { Notification } from '../channel.ts'
+import {
+  defuseBrackets,
+  defuseMentions,
+  formatEventTypeCounts,
+  formatSeverityCounts,
+  toSingleLine,
+} from '../page/format.ts'
 import {
   buildPage,
   formatPageBody,
@@ -7,14 +15,6 @@ import {
   type PageField,
   RELATED_LABEL,
 } from '../page/page.ts'
-import {
-  defuseBrackets,
-  defuseMentions,
-  formatEventTypeCounts,
-  formatSeverityCounts,
-  toSingleLine,
-} from './format.ts'
-import type { Notification } from './types.ts'
 
 const MAX_EVENTS_WITHOUT_SUMMARY = 20
 /** Slack truncates messages at 40,000 characters. */

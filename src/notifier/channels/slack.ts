@@ -1,8 +1,8 @@
+import type { Notification } from '../channel.ts'
 import { createBatchingChannel, type DeliveryResult } from './adaptive-batcher.ts'
 import { HttpPoster } from './http-post.ts'
 import type { IntegrationType } from './integration-type.ts'
 import { buildSlackBlocks, formatSlackText } from './slack-format.ts'
-import type { Notification } from './types.ts'
 
 /** A relay may answer blocks with an error that looks temporary, which must not hold back a page for good. */
 const MAX_FAILURES_WITH_BLOCKS = 2

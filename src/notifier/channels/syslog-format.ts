@@ -1,6 +1,6 @@
 import { toPrintable } from '../../base/text/format/table.ts'
-import { formatIsoTimeOrEpoch } from './format.ts'
-import type { Notification, Severity } from './types.ts'
+import type { Notification, Severity } from '../channel.ts'
+import { formatIsoTimeOrEpoch } from '../page/format.ts'
 
 const SYSLOG_APP_NAME = 'netq-notifier'
 

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
 import { isProgrammingError } from '../../base/platform/log.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
+import type { Channel, Notification, SendResult } from '../channel.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
-import type { Channel, Notification, SendResult } from './types.ts'
 
 /** The size that every receiver should accept (RFC 5426, section 3.2). */
 const MAX_DATAGRAM_BYTES = 2048

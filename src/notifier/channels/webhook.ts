@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto'
 import { toSafeJson } from '../../base/text/format/json.ts'
-import type { AlertDetails } from '../definitions/notifications.ts'
+import type { AlertDetails } from '../../protocol/alerts/notifications.ts'
+import type { Notification } from '../channel.ts'
+import { formatIsoTimeOrEpoch } from '../page/format.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
-import { formatIsoTimeOrEpoch } from './format.ts'
 import { HttpPoster } from './http-post.ts'
 import type { IntegrationType } from './integration-type.ts'
-import type { Notification } from './types.ts'
 
 /**
  * Posts JSON to any HTTP endpoint:

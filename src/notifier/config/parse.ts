@@ -10,14 +10,14 @@ import {
 } from '../../base/config/yaml-validation.ts'
 import type { LogLevel } from '../../base/platform/log.ts'
 import { parseIsoTime } from '../../base/text/parse/time.ts'
+import type { FilterRule } from '../../protocol/alerts/notifications.ts'
+import { type Silence, toSilence } from '../../protocol/notifier/silence.ts'
 import { normalizeChannelSpellings } from '../../settings/notifier/channel-spellings.ts'
 import type { Integration } from '../../settings/notifier/channel-types.ts'
 import { findRuleProblem } from '../../settings/notifier/rule-problems.ts'
 import type { NotifierConfigFile } from '../../settings/notifier/schema.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import { applyDefaultProxy } from '../channels/index.ts'
-import type { FilterRule } from '../definitions/notifications.ts'
-import { type Silence, toSilence } from '../definitions/silence.ts'
 import { findUnresolvedSecrets } from './unresolved-secrets.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */

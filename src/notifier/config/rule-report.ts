@@ -1,16 +1,21 @@
-import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
 import { validateRegex } from '../../base/text/parse/regex.ts'
-import type { StoreReader } from '../../query/definitions/store-reader.ts'
+import {
+  FILTER_RULE_KEYS,
+  type FilterRule,
+  SEVERITIES,
+  type Severity,
+} from '../../protocol/alerts/notifications.ts'
+import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { selectRuleHosts } from '../../protocol/notifier/rule-hosts.ts'
+import { hasSilenceEnded } from '../../protocol/notifier/silence.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
 import { describeSelectors, requireValidSelector } from '../../settings/labels/selectors.ts'
 import { findRuleProblem, listRegexMatches } from '../../settings/notifier/rule-problems.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { FILTER_RULE_KEYS, type FilterRule, SEVERITIES, type Severity } from '../definitions/notifications.ts'
-import { selectRuleHosts } from '../definitions/rule-hosts.ts'
-import { hasSilenceEnded } from '../definitions/silence.ts'
 import type { NotifierFilter, NotifierSettings } from './parse.ts'
 
 const MAX_EXAMPLES = 8

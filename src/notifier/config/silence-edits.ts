@@ -1,9 +1,9 @@
 /** Silences are stored with the notifier's settings, but the configuration file does not have them. */
 
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import type { Silence, SilenceEntry } from '../../protocol/notifier/silence.ts'
 import { MAX_CREATION_LEAD_MS } from '../../settings/framework/named-setting.ts'
-import type { Silence, SilenceEntry } from '../definitions/silence.ts'
 import { createRefusal } from './silence-requests.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */

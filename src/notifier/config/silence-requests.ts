@@ -1,4 +1,3 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { isLabelSelector, isNodePattern, type LabeledNode } from '../../base/text/net/node-selector.ts'
@@ -13,11 +12,12 @@ import {
   readTime,
   shareZone,
 } from '../../base/text/parse/time.ts'
+import type { FilterRule } from '../../protocol/alerts/notifications.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { selectRuleHosts } from '../../protocol/notifier/rule-hosts.ts'
+import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../../protocol/notifier/silence.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
-import type { FilterRule } from '../definitions/notifications.ts'
-import { selectRuleHosts } from '../definitions/rule-hosts.ts'
-import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../definitions/silence.ts'
-import type { SilenceRequest, UnsilenceRequest } from '../definitions/silence-requests.ts'
+import type { SilenceRequest, UnsilenceRequest } from './silence-request-schemas.ts'
 
 export const createRefusal = (problem: string) =>
   new ApiError(apiErrors.create('bad-silence', { problem: toPrintable(problem) }))

@@ -1,10 +1,10 @@
-import { isRecent } from '../../base/protocol/recency.ts'
-import type { Recurrence } from '../../detect/definitions/alerts/alert.ts'
-import { getResolveWaitMs } from '../../detect/definitions/alerts/resolution-wait.ts'
+import type { Recurrence } from '../../protocol/alerts/alert.ts'
+import { getSeverityRank } from '../../protocol/alerts/notifications.ts'
+import { getResolveWaitMs } from '../../protocol/alerts/resolution-wait.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
 import type { EventKind } from '../../tables/core/table.ts'
-import type { Event } from '../channels/types.ts'
-import { getSeverityRank } from '../definitions/notifications.ts'
-import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
+import type { Event } from '../channel.ts'
+import { addReturn, FaultMemory, type PastFault } from '../fault-memory.ts'
 
 /** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */
 const LASTING_MS = 60_000

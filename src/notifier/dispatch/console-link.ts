@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
-import { CONSOLE_PORT } from '../../console/definitions/console-api.ts'
-import type { Event } from '../channels/types.ts'
+import { CONSOLE_PORT } from '../../protocol/console/console-api.ts'
+import type { Event } from '../channel.ts'
 
 /** The sender's own console is known to be up. A standalone server may know no address of its own. */
 export function formatOwnConsoleUrl(address: string): string {

@@ -1,6 +1,6 @@
 import { describeError, type Logger } from '../../base/platform/log.ts'
-import { MAX_RECORDS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
-import type { DeliveryRecord } from '../definitions/notifications.ts'
+import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
+import { MAX_RECORDS_PER_REQUEST } from '../../protocol/cluster/peer.ts'
 import { NotifierStateFile } from '../state-file.ts'
 
 /** An outage and its recovery each produce one record per receiver. */

@@ -3,14 +3,10 @@ import {
   getEntryTime,
   parseBatchLine,
   splitPayloadLines,
-} from '../../base/protocol/batch.ts'
-import {
-  changeToCorrection,
-  changeToEvent,
-  type LoggedChange,
-} from '../../detect/definitions/events/events.ts'
-import { canWriteTable } from '../../detect/definitions/events/system-events.ts'
-import type { Event } from '../channels/types.ts'
+} from '../../protocol/core/batch.ts'
+import { changeToCorrection, changeToEvent, type LoggedChange } from '../../protocol/events/events.ts'
+import { canWriteTable } from '../../protocol/events/system-events.ts'
+import type { Event } from '../channel.ts'
 
 /** An event with its line number in the log entry, for use in a cursor. */
 export interface EventWithLineNumber {

@@ -1,4 +1,4 @@
-import type { Event } from '../channels/types.ts'
+import type { Event } from '../channel.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import type { EventWithLineNumber } from './event-extraction.ts'
 

@@ -1,16 +1,22 @@
 import { describeUnexpectedError, isProgrammingError, type Logger } from '../../base/platform/log.ts'
-import { parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { isRecent } from '../../base/protocol/recency.ts'
-import { toFiringEvent } from '../../detect/definitions/alerts/alert-event.ts'
+import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
+import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import { isRecent } from '../../protocol/core/recency.ts'
+import { toFiringEvent } from '../../protocol/events/alert-event.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import { LogReader } from '../../store/read/log-reader.ts'
-import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
-import type { DeliveryRecord } from '../definitions/notifications.ts'
+import type { Backlog, Channel, Event, Notification, SendResult } from '../channel.ts'
 import type { DeliveryOutcome } from '../duties/delivery-duty.ts'
+import {
+  formatCursor,
+  isAtEntryEnd,
+  parseCursor,
+  type ReceiverCursor,
+  toEntryEndCursor,
+} from '../store/cursor.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
 import { ClusterDamper, isTrackedByDamper } from './cluster-damper.ts'
 import { withConsoleLink } from './console-link.ts'
-import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
 import { type EventWithLineNumber, extractEvents } from './event-extraction.ts'
 import { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'

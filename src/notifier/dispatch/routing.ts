@@ -1,10 +1,10 @@
 import { isFullRegexMatch } from '../../base/text/parse/regex.ts'
-import { isReplacedByAlerts } from '../../detect/definitions/alerts/alert-event.ts'
+import type { FilterRule, FilterRuleKey } from '../../protocol/alerts/notifications.ts'
+import { isReplacedByAlerts } from '../../protocol/events/alert-event.ts'
+import { isSilenceActive } from '../../protocol/notifier/silence.ts'
+import { type Event, SEVERITIES, type Severity } from '../channel.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
-import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
-import type { FilterRule, FilterRuleKey } from '../definitions/notifications.ts'
-import { isSilenceActive } from '../definitions/silence.ts'
 
 /** The route of an event to one receiver, with the name of the first filter that selected it. */
 export interface ReceiverRoute {

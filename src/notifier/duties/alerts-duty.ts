@@ -1,4 +1,4 @@
-import { ALERTS_DUTY } from '../../detect/definitions/alerts/duties.ts'
+import { ALERTS_DUTY } from '../../protocol/alerts/duties.ts'
 import type { Duty } from './duty.ts'
 import type { DutyRoster } from './roster.ts'
 import { findFailure, withFailure, withOffer, withoutFailures } from './rules.ts'

@@ -1,4 +1,4 @@
-import type { DutyRecord } from '../../detect/definitions/alerts/duties.ts'
+import type { DutyRecord } from '../../protocol/alerts/duties.ts'
 import { NotifierStore } from '../store/notifier-store.ts'
 import type { Duty, Term } from './duty.ts'
 import type { DutyRoster } from './roster.ts'

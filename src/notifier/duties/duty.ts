@@ -1,4 +1,4 @@
-import { ALERTS_DUTY, type DutyRecord } from '../../detect/definitions/alerts/duties.ts'
+import { ALERTS_DUTY, type DutyRecord } from '../../protocol/alerts/duties.ts'
 import { parseDutyRecord } from '../../store/read/duties.ts'
 import { decideDuty, omit, type Seat, SILENCE_MS } from './rules.ts'
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { ChangeSignal } from '../../base/platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
-import type { DutyRecord } from '../../detect/definitions/alerts/duties.ts'
+import type { DutyRecord } from '../../protocol/alerts/duties.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { locateDuty, readDutyTexts } from '../../store/read/duties.ts'

@@ -1,8 +1,8 @@
 /** The rules by which a duty moves between the servers, without I/O. README.md explains them. */
 
 import { randomUUID } from 'node:crypto'
-import type { DutyRecord, HandoverCause } from '../../detect/definitions/alerts/duties.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
+import type { DutyRecord, HandoverCause } from '../../protocol/alerts/duties.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
 
 /** A holder whose pulse has stopped for this long loses its duties. A restart takes less. */
 export const SILENCE_MS = 10_000

@@ -1,8 +1,8 @@
 import { shortenAtClause } from '../../base/text/format/clauses.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import type { AlertHeadline } from '../../detect/definitions/alerts/headline.ts'
-import { formatEventTime, toSingleLine } from '../channels/format.ts'
-import type { AlertDetails, Event, Severity } from '../definitions/notifications.ts'
+import type { AlertHeadline } from '../../protocol/alerts/headline.ts'
+import type { AlertDetails, Event, Severity } from '../../protocol/alerts/notifications.ts'
+import { formatEventTime, toSingleLine } from './format.ts'
 import { listRelated } from './related-conditions.ts'
 import { composeAlertTitle, composeEventTitle } from './title.ts'
 

@@ -1,8 +1,8 @@
 import { splitAtClause } from '../../base/text/format/clauses.ts'
 import { formatNames } from '../../base/text/format/names.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import type { FaultKind } from '../../detect/definitions/alerts/diagnosis.ts'
-import type { AlertHeadline, AlertLoss } from '../../detect/definitions/alerts/headline.ts'
+import type { FaultKind } from '../../protocol/alerts/diagnosis.ts'
+import type { AlertHeadline, AlertLoss } from '../../protocol/alerts/headline.ts'
 
 /** With the longest prefix that a channel adds, `netq: CRITICAL: `, a title has 100 characters. */
 export const MAX_TITLE_CHARS = 84

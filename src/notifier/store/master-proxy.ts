@@ -1,4 +1,4 @@
-import type { NotifierPeerRequest, NotifierPeerResponse } from '../../cluster/definitions/peer.ts'
+import type { NotifierPeerRequest, NotifierPeerResponse } from '../../protocol/cluster/peer.ts'
 import type { MasterStoreOperations, NotifierStore } from './notifier-store.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 

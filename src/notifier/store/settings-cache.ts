@@ -1,7 +1,7 @@
 import type { LabeledNode } from '../../base/text/net/node-selector.ts'
 import { decryptText, type KeyReader } from '../../store/secrets/records.ts'
 import type { NotifierSettings } from '../config/parse.ts'
-import { withSelectedHosts } from '../dispatch/rule-selectors.ts'
+import { withSelectedHosts } from '../config/rule-selectors.ts'
 import type { NotifierStore } from './notifier-store.ts'
 import { parseStoredSettings } from './settings-sync.ts'
 

@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod'
-import type { PollStatus } from '../definitions/poll-status.ts'
+import type { PollStatus } from '../../protocol/poller/poll-status.ts'
 
 /** What a device last did with the credential. */
 export type LoginStanding = 'accepted' | 'unknown' | 'refused'

@@ -1,7 +1,7 @@
 import type { ShowCommand, Vendor } from '../../collect/vendors/vendor.ts'
 import type { Login } from '../../settings/devices/credential.ts'
+import { type DeviceRecording, RECORD_DEVICE_TIMEOUT_MS } from '../../settings/devices/poller-api.ts'
 import { MASK } from '../../tables/host/config-secrets.ts'
-import { type DeviceRecording, RECORD_DEVICE_TIMEOUT_MS } from '../definitions/poller-api.ts'
 import { maskJsonText } from './mask-json.ts'
 import type { CommandRunner } from './runner.ts'
 

@@ -3,7 +3,7 @@
 import * as z from 'zod'
 import { ConfigError } from '../../base/config/config-error.ts'
 import { parseYamlFile, toConfigIssues } from '../../base/config/yaml-validation.ts'
-import { testProfiles } from '../../collect/snmp/profiles/report.ts'
+import { testProfiles } from '../../collect/snmp/profile-report.ts'
 import { parseSavedWalk, SavedWalkReader } from '../../collect/snmp/saved-walk.ts'
 import { SYSTEM_SCALARS } from '../../collect/snmp/system.ts'
 import { type Profiles, profilesSchema } from '../../settings/devices/profile.ts'

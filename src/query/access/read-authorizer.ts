@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
+import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import {
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
   parseNodeHostname,
-} from '../../access/definitions/read-access.ts'
-import { getRemoteAddress } from '../../base/http/connection-limiter.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
+} from '../../protocol/access/read-access.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLoginOwner } from '../../store/read/acceptance.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'

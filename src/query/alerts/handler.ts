@@ -1,6 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import type { RowTransition } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,
@@ -8,10 +9,11 @@ import {
   type Alert,
   type AlertState,
   involvesHost,
-} from '../../detect/definitions/alerts/alert.ts'
-import type { RowTransition } from '../../history/read/change-scan.ts'
-import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+} from '../../protocol/alerts/alert.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { AlertOverview, StoreReader } from '../../protocol/store/read-model.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -30,8 +32,6 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
-import { builtinQueries } from '../definitions/specs.ts'
-import type { AlertOverview, StoreReader } from '../definitions/store-reader.ts'
 import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson } from './json.ts'
 import { renderAlertList, renderSingleAlert } from './text.ts'
 import { buildAlertingWarnings } from './warnings.ts'

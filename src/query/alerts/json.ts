@@ -1,19 +1,19 @@
-import { CHECK_VERDICTS } from '../../detect/check-engine/types.ts'
+import { CHECK_VERDICTS } from '../../checks/engine/types.ts'
 import {
   ALERT_STATES,
   type Alert,
   type AlertingStatus,
   findCulprit,
   toAcknowledgmentJson,
-} from '../../detect/definitions/alerts/alert.ts'
-import type { LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
-import type { ApiLoss } from '../../detect/definitions/alerts/api-alerts.ts'
-import { CONDITION_SOURCES } from '../../detect/definitions/alerts/condition.ts'
-import { findBgpSession } from '../../detect/definitions/alerts/earlier-rows.ts'
-import { isFlapping, predictResolution } from '../../detect/definitions/alerts/resolution-wait.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import { toWaitsJson, WAIT_REASONS } from '../../detect/definitions/alerts/waits.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+} from '../../protocol/alerts/alert.ts'
+import type { LostTraffic } from '../../protocol/alerts/alert-losses.ts'
+import type { ApiLoss } from '../../protocol/alerts/api-alerts.ts'
+import { CONDITION_SOURCES } from '../../protocol/alerts/condition.ts'
+import { findBgpSession } from '../../protocol/alerts/earlier-rows.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { isFlapping, predictResolution } from '../../protocol/alerts/resolution-wait.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import { toWaitsJson, WAIT_REASONS } from '../../protocol/alerts/waits.ts'
 import {
   booleanSchema,
   createArraySchema,

@@ -1,7 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import type { AlertOverview } from '../definitions/store-reader.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { AlertOverview } from '../../protocol/store/read-model.ts'
 
 const MAX_PROBLEM_CHARS = 500
 

@@ -1,11 +1,11 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { forEachHost } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
 import { CHANGE_SCAN_TIMEOUT_MS } from '../changes/history-range-scan.ts'
 import type { QueryDataSources } from '../core/handler.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 import type { ReportBuilder } from './report-builder.ts'
 import type { ChangeScope } from './scope.ts'
 

@@ -11,9 +11,9 @@ import {
 } from '../../base/text/net/ip.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
+import { isDynamicRoute } from '../../protocol/query/routine-changes.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { parseNexthop } from '../../tables/l3/route.ts'
-import { isDynamicRoute } from '../definitions/routine-changes.ts'
 import { isWorkload } from './workloads.ts'
 
 /** The tables whose rows an operator creates, and from which others follow. */

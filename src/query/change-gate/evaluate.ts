@@ -1,24 +1,24 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { queryWarnings } from '../../base/messages/query-warnings.ts'
-import { parseJsonWithSchema } from '../../base/messages/schemas.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import { ABANDONED_AFTER_MS } from '../../detect/definitions/change-gate/change.ts'
-import {
-  type EvaluationReply,
-  type EvaluationRequest,
-  evaluationRequestSchema,
-} from '../../detect/definitions/change-gate/requests.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import { ABANDONED_AFTER_MS } from '../../protocol/change-gate/change.ts'
+import {
+  type EvaluationReply,
+  type EvaluationRequest,
+  evaluationRequestSchema,
+} from '../../protocol/change-gate/requests.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../protocol/query/specs.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
+import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
-import { EVALUATE_CHANGE_QUERY } from '../definitions/specs.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 import { type GateContext, scanHosts } from './context.ts'
 import {
   addDifferences,

@@ -1,5 +1,3 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { warningsToJson } from '../../base/messages/query-warnings.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
@@ -7,14 +5,17 @@ import {
   type ChangeSummaryJson,
   toChangeJson,
   toChangeSummaryJson,
-} from '../../detect/definitions/change-gate/change.ts'
-import { formatChangeReport } from '../../detect/definitions/change-gate/format.ts'
+} from '../../protocol/change-gate/change.ts'
+import { formatChangeReport } from '../../protocol/change-gate/format.ts'
 import {
   FINDING_STATUSES,
   GATE_VERDICTS,
   SECTION_NAMES,
   toGateExitStatus,
-} from '../../detect/definitions/change-gate/report.ts'
+} from '../../protocol/change-gate/report.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { warningsToJson } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import {
   createHostFilter,
   defineQuery,
@@ -33,7 +34,6 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const LIST_COLUMNS = defineColumns({
   name: 'Change',

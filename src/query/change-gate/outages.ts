@@ -1,6 +1,6 @@
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { formatNodes, hasOnlyNodes, mayIncludeNode } from '../../detect/definitions/outages/node-list.ts'
-import { GAP_REASONS, type Outage, type RecordingGap } from '../../detect/definitions/outages/outage.ts'
+import { formatNodes, hasOnlyNodes, mayIncludeNode } from '../../protocol/outages/node-list.ts'
+import { GAP_REASONS, type Outage, type RecordingGap } from '../../protocol/outages/outage.ts'
 import { isConfinedTo, readOutages } from '../outages/read-outages.ts'
 import type { GateContext } from './context.ts'
 import { formatLength } from './interruptions.ts'

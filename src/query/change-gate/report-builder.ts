@@ -7,7 +7,7 @@ import {
   type GateSection,
   SECTION_NAMES,
   type SectionName,
-} from '../../detect/definitions/change-gate/report.ts'
+} from '../../protocol/change-gate/report.ts'
 
 /** Reports are kept in the store's memory. */
 const MAX_LISTED_PER_SECTION = 50

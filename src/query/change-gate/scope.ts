@@ -1,8 +1,8 @@
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import { bindNodeMatcher, type LabeledNode } from '../../base/text/net/node-selector.ts'
 import { compileGlob } from '../../base/text/parse/glob.ts'
-import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
-import { ANY_TABLE, parseFindingPattern } from '../../detect/definitions/change-gate/patterns.ts'
+import type { PlannedChange } from '../../protocol/change-gate/change.ts'
+import { ANY_TABLE, parseFindingPattern } from '../../protocol/change-gate/patterns.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
 import type { FindingSubject } from './report-builder.ts'
 

@@ -1,12 +1,12 @@
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { isDynamicRoute } from '../../protocol/query/routine-changes.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { listChangedFields } from '../changes/causes/row-timeline.ts'
-import { isDynamicRoute } from '../definitions/routine-changes.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 
 const isHost = ({ version, length }: IpPrefix) => length === (version === 4 ? 32 : 128)
 const toKey = (prefix: IpPrefix) => `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length}`

@@ -1,4 +1,3 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { normalizeIp } from '../../base/text/net/ip.ts'
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
@@ -6,6 +5,8 @@ import type { AvailableHistoryRange } from '../../history/read/history-access.ts
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
 import type { RowKeyFilter } from '../../history/storage/chunk.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
@@ -27,7 +28,6 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import {
   ADDRESS_EVENT_ACTIONS,
   type AddressLocation,

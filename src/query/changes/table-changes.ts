@@ -1,4 +1,5 @@
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import {
@@ -12,7 +13,6 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { describeColumns, markSampled, type ResultTable, renderCell } from '../core/result-table.ts'
 import { describeTableFields } from '../core/row-schema.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
 import { type ChangeScanResult, readChanges } from './history-range-scan.ts'
 

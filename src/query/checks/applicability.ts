@@ -1,11 +1,11 @@
-import type { QueryWarning } from '../../base/messages/query-warnings.ts'
-import { type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
-import type { CheckDefinition } from '../../detect/check-engine/types.ts'
+import { type CheckResult, isAdvisory } from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition } from '../../checks/engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
+import { toCheckName } from '../../protocol/query/check-specs.ts'
+import { showsNoGaps } from '../../protocol/query/test-applicability.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
-import { toCheckName } from '../definitions/check-specs.ts'
-import { showsNoGaps } from '../definitions/test-applicability.ts'
 
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
 export const NOT_APPLICABLE = 'not applicable'

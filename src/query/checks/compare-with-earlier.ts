@@ -1,6 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   type CheckFinding,
@@ -9,10 +7,13 @@ import {
   isAdvisory,
   isCutShort,
   toFindingKey,
-} from '../../detect/check-engine/evaluate.ts'
-import type { CheckDefinition, PairList } from '../../detect/check-engine/types.ts'
-import { oneWayLldpTest } from '../../detect/checks/lldp-gaps.ts'
+} from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition, PairList } from '../../checks/engine/types.ts'
+import { oneWayLldpTest } from '../../checks/lldp-gaps.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
+import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { Block, BlockContent } from '../core/blocks.ts'
@@ -20,7 +21,6 @@ import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
-import { toCheckName } from '../definitions/check-specs.ts'
 import { NOTHING_TO_CHECK } from './applicability.ts'
 import { type CheckRun, runChecks } from './run.ts'
 

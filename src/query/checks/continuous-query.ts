@@ -1,14 +1,14 @@
+import type { CheckMonitor } from '../../checks/monitor/monitor.ts'
+import { forEachTransition } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+import { AFTERMATH_MS, STEP_MS } from '../../protocol/alerts/timing.ts'
 import {
   type CauseReply,
   type CheckProgress,
   type EventChange,
   eventChangeSchema,
-} from '../../detect/definitions/alerts/continuous-checks.ts'
-import { AFTERMATH_MS, STEP_MS } from '../../detect/definitions/alerts/timing.ts'
-import type { CheckMonitor } from '../../detect/monitor/monitor.ts'
-import { forEachTransition } from '../../history/read/change-scan.ts'
-import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
-import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+} from '../../protocol/checks/continuous-checks.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { findTable } from '../../tables/index.ts'
 import { formatPort } from '../changes/causes/failed-ports.ts'

@@ -1,16 +1,17 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
-import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
 import {
   ENDPOINT_KINDS,
   ENDPOINT_STATES,
   type EndpointCoverage,
   listEndpointCoverage,
-} from '../../detect/reachability/endpoint-coverage.ts'
+} from '../../checks/reachability/endpoint-coverage.ts'
+import { listBaselineWarnings } from '../../checks/reachability.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { parsePrefixArgument } from '../../tables/core/filters.ts'
 import { type BlockContent, joinSections } from '../core/blocks.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
@@ -22,7 +23,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { loadReachability } from './baseline-handler.ts'
 
 const SCHEMA = {

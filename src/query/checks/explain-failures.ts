@@ -1,17 +1,17 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   type CheckFinding,
   type FailedCheck,
   toCheckFinding,
   toFindingKey,
-} from '../../detect/check-engine/evaluate.ts'
-import { listNamedNodes } from '../../detect/check-engine/row-tests.ts'
-import type { CheckDefinition, CheckTest } from '../../detect/check-engine/types.ts'
-import { AFTERMATH_MS } from '../../detect/definitions/alerts/timing.ts'
+} from '../../checks/engine/evaluate.ts'
+import { listNamedNodes } from '../../checks/engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from '../../checks/engine/types.ts'
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { AFTERMATH_MS } from '../../protocol/alerts/timing.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'

@@ -1,16 +1,12 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../console/definitions/console-api.ts'
-import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../detect/check-engine/evaluate.ts'
-import type {
-  CheckDefinition,
-  CheckListing,
-  CheckVerdict,
-  ListedRows,
-} from '../../detect/check-engine/types.ts'
-import { CHECK_VERDICTS } from '../../detect/check-engine/types.ts'
+import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition, CheckListing, CheckVerdict, ListedRows } from '../../checks/engine/types.ts'
+import { CHECK_VERDICTS } from '../../checks/engine/types.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../protocol/console/console-api.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { type QueryWarning, warningsToJson } from '../../protocol/messages/query-warnings.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
 import { type Block, type BlockContent, formatBlocks, joinSections, type TableBlock } from '../core/blocks.ts'
 import type { QueryContent, QueryHandler, QueryParams, StreamedContent } from '../core/handler.ts'
 import {
@@ -22,7 +18,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
 import {
   applicableSchema,
   isApplicable,

@@ -1,5 +1,3 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import {
@@ -12,6 +10,9 @@ import {
 import { type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
+import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import {
   buildResultJson,
@@ -30,7 +31,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { assessFailure } from './impact-assessment.ts'
 import { formatSelection, selectFailure } from './impact-selection.ts'
 

@@ -1,10 +1,10 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { formatWarnings, type QueryWarning } from '../../base/messages/query-warnings.ts'
 import { formatJunit, type JunitCase, type JunitSuite } from '../../base/text/format/junit.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
-import { type CheckFinding, type CheckResult, isAdvisory } from '../../detect/check-engine/evaluate.ts'
-import type { CheckDefinition } from '../../detect/check-engine/types.ts'
-import { toCheckName } from '../definitions/check-specs.ts'
+import { type CheckFinding, type CheckResult, isAdvisory } from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition } from '../../checks/engine/types.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { formatWarnings, type QueryWarning } from '../../protocol/messages/query-warnings.ts'
+import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { type CheckComparison, toChangeVerdict } from './compare-with-earlier.ts'
 
 /** CI systems refuse reports of many megabytes. */

@@ -1,9 +1,8 @@
-import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
-import { listBaselineWarnings, reachabilityCheck } from '../../detect/checks/reachability.ts'
-import { evaluateRules, selectIntentRows } from '../../detect/flows/intent-rules.ts'
-import { evaluateLearnedFlows } from '../../detect/flows/learned-flows.ts'
+import { evaluateRules, selectIntentRows } from '../../checks/flows/intent-rules.ts'
+import { evaluateLearnedFlows } from '../../checks/flows/learned-flows.ts'
+import { listBaselineWarnings, reachabilityCheck } from '../../checks/reachability.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import {
   createListShortener,
@@ -16,13 +15,14 @@ import { NodeAddresses } from '../../network/expectations/intent/node-addresses.
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
+import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../settings/framework/configuration.ts'
 import { formatIntentFile } from '../../settings/intent/format.ts'
 import { type IntentRule, MAX_INTENT_RULES } from '../../settings/intent/schema.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const listSchema = { type: 'array', items: stringSchema } as const
 

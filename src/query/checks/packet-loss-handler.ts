@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
-import { describeCableLoss } from '../../detect/reachability/lossy-links.ts'
+import { describeCableLoss } from '../../checks/reachability/lossy-links.ts'
 import {
   COUNTER_SIGNS,
   LINK_LOSS_STATES,
@@ -9,6 +9,7 @@ import {
   PROBE_SIGNS,
   RETRANSMISSION_SIGNS,
 } from '../../network/loss/link-signs.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildResultJson, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -17,7 +18,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { loadReachability } from './baseline-handler.ts'
 
 const SCHEMA = {

@@ -4,10 +4,10 @@
  */
 
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
-import { type CheckFinding, type CheckResult, listFindingHosts } from '../../detect/check-engine/evaluate.ts'
-import type { CheckDefinition } from '../../detect/check-engine/types.ts'
+import { type CheckFinding, type CheckResult, listFindingHosts } from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition } from '../../checks/engine/types.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { toCheckName } from '../definitions/check-specs.ts'
+import { toCheckName } from '../../protocol/query/check-specs.ts'
 
 export interface PerTestReportInput {
   readonly check: CheckDefinition

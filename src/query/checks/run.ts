@@ -1,18 +1,19 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   type CheckResult,
   evaluateTests,
   isAdvisory,
   isCutShort,
   WHOLE_NETWORK,
-} from '../../detect/check-engine/evaluate.ts'
-import { SuppressionFilter } from '../../detect/check-engine/suppression.ts'
-import type { CheckDefinition, CheckTest } from '../../detect/check-engine/types.ts'
-import { listBaselineWarnings } from '../../detect/checks/reachability.ts'
-import { AcceptedFailures } from '../../detect/monitor/accepted-failures.ts'
+} from '../../checks/engine/evaluate.ts'
+import { SuppressionFilter } from '../../checks/engine/suppression.ts'
+import type { CheckDefinition, CheckTest } from '../../checks/engine/types.ts'
+import { AcceptedFailures } from '../../checks/monitor/accepted-failures.ts'
+import { listBaselineWarnings } from '../../checks/reachability.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { NetworkState } from '../../network/state/network-state.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
@@ -26,7 +27,6 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
-import { toCheckName } from '../definitions/check-specs.ts'
 import { isApplicable } from './applicability.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
 

@@ -1,15 +1,15 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { bindNodeMatcher } from '../../base/text/net/node-selector.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
-import type { TestSelector } from '../../detect/check-engine/evaluate.ts'
-import type { CheckDefinition } from '../../detect/check-engine/types.ts'
+import type { TestSelector } from '../../checks/engine/evaluate.ts'
+import type { CheckDefinition } from '../../checks/engine/types.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
-import type { AgentRecord } from '../definitions/store-reader.ts'
 
 /** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
 export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {

@@ -1,6 +1,3 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../base/messages/quota-reasons.ts'
-import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import {
   evaluateLiveness,
@@ -8,9 +5,12 @@ import {
   isPolled,
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
+import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../protocol/messages/quota-reasons.ts'
+import type { ApprovalRequest } from '../../protocol/query/nodes.ts'
+import type { AgentRecord, PendingAgent, StoreHealth } from '../../protocol/store/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
-import type { ApprovalRequest } from '../definitions/nodes.ts'
-import type { AgentRecord, PendingAgent, StoreHealth } from '../definitions/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */

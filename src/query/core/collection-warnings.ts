@@ -1,8 +1,8 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { listUnseenParts, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../protocol/store/read-model.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../definitions/store-reader.ts'
 import { buildAgentWarnings, summarizeHostsForWarning } from './agent-warnings.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 

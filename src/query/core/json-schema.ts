@@ -1,5 +1,5 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../console/definitions/console-api.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../protocol/console/console-api.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
 
 /** A JSON Schema fragment in the dialect of OpenAPI 3.1. */
 export type JsonSchema = Readonly<Record<string, unknown>>
@@ -35,7 +35,7 @@ export const createObjectSchema = (properties: object): JsonSchema => ({ type: '
 export const createArraySchema = (items: JsonSchema): JsonSchema => ({ type: 'array', items })
 /** An object whose keys depend on its context. Generators type a bare `object` as empty. */
 export const openObjectSchema: JsonSchema = { type: 'object', additionalProperties: true }
-/** A catalog message (see base/messages/catalog.ts): its code, details and text. */
+/** A catalog message (see protocol/messages/catalog.ts): its code, details and text. */
 export const messageJsonSchema: JsonSchema = {
   type: 'object',
   properties: { code: stringSchema, facts: openObjectSchema, sentence: stringSchema },

@@ -1,8 +1,8 @@
-import { formatWarnings } from '../../base/messages/query-warnings.ts'
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
+import { formatWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import { requireSelectedHosts } from '../../settings/labels/selectors.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
-import type { AgentRecord } from '../definitions/store-reader.ts'
 import type { QueryDataSources, QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 

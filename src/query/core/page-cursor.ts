@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { attempt } from '../../base/attempt.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 
 const cursorSchema = z.object({
   /** Ties the cursor to its query. */

@@ -1,7 +1,7 @@
 /** A query declares its columns once, for the headers of its text output and for the OpenAPI document. */
 
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
 import type { FieldFormat } from '../../tables/core/table.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
 import { createArraySchema, createObjectSchema, type JsonSchema } from './json-schema.ts'
 
 /** Builds the columns from their titles by JSON field, in the order of the text output. */

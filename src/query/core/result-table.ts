@@ -1,9 +1,9 @@
 import { isTableCurrent } from '../../network/state/unreadable-tables.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
-import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 import {
   booleanSchema,
   nullableStringSchema,

@@ -1,6 +1,6 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { parseDuration } from '../../base/text/parse/time.ts'
-import { SAMPLE_INTERVALS_MS, type SampleKind } from '../../stats/definitions/samples.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { SAMPLE_INTERVALS_MS, type SampleKind } from '../../protocol/stats/samples.ts'
 import type { Steps } from '../../stats/rate-series.ts'
 import type { QueryParams } from './handler.ts'
 import { parseStatsRange } from './interface-usage.ts'

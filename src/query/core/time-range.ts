@@ -1,6 +1,4 @@
 import { statSync } from 'node:fs'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatServiceCommand, isInContainer } from '../../base/platform/daemon/container.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../base/platform/storage-format.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
@@ -16,9 +14,11 @@ import { PointInTimeReader, readPrunedHistory } from '../../history/read/point-i
 import { HistoryDb } from '../../history/storage/history-db.ts'
 import { readLosses } from '../../history/storage/lost-changes.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
-import { resolveLimits } from '../../settings/limits/schema.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
+import { resolveLimits } from '../../protocol/values/limits.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 import type { QueryParams } from './handler.ts'
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */

@@ -1,7 +1,7 @@
-import { UNNAMED_FLOWS } from '../../detect/definitions/alerts/diagnosis.ts'
-import { mayIncludeNode } from '../../detect/definitions/outages/node-list.ts'
-import type { Outage } from '../../detect/definitions/outages/outage.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
+import { UNNAMED_FLOWS } from '../../protocol/alerts/diagnosis.ts'
+import { mayIncludeNode } from '../../protocol/outages/node-list.ts'
+import type { Outage } from '../../protocol/outages/outage.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
 import type { OutageReport } from '../outages/read-outages.ts'
 

@@ -1,11 +1,6 @@
-import type {
-  Alert,
-  AlertingStatus,
-  AlertState,
-  ContinuousCheckResult,
-} from '../../detect/definitions/alerts/alert.ts'
-import type { ValidationResult } from '../../detect/definitions/alerts/validation-result.ts'
-import type { Severity } from '../../notifier/definitions/notifications.ts'
+import type { Alert, AlertingStatus, AlertState, ContinuousCheckResult } from '../../protocol/alerts/alert.ts'
+import type { Severity } from '../../protocol/alerts/notifications.ts'
+import type { ValidationResult } from '../../protocol/alerts/validation-result.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 /** The item is undefined if nothing evaluates alerts. */

@@ -1,4 +1,4 @@
-import { ALERTS_DUTY, type DutyStatus, isUnreachable } from '../../detect/definitions/alerts/duties.ts'
+import { ALERTS_DUTY, type DutyStatus, isUnreachable } from '../../protocol/alerts/duties.ts'
 import { defineGauge, type MetricSet } from './metric-set.ts'
 
 interface ChannelState {

@@ -1,8 +1,8 @@
-import { UNNAMED_FLOWS } from '../../detect/definitions/alerts/diagnosis.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import type { OutageState } from '../../detect/definitions/outages/outage.ts'
 import type { Baseline } from '../../network/expectations/baseline.ts'
 import { listLearnedFlows, nameLearnedFlow } from '../../network/expectations/intent/learned-flows.ts'
+import { UNNAMED_FLOWS } from '../../protocol/alerts/diagnosis.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import type { OutageState } from '../../protocol/outages/outage.ts'
 import { type FLOW_ORIGINS, formatService, type IntentRule } from '../../settings/intent/schema.ts'
 import { defineGauge, type MetricSet } from './metric-set.ts'
 

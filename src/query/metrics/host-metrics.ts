@@ -1,7 +1,7 @@
-import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import { correctClockSkew, getLastContact } from '../../network/state/agent-liveness.ts'
-import type { DeviceState } from '../../poller/definitions/device-state.ts'
-import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
+import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import type { DeviceState } from '../../protocol/poller/device-state.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 export const stateMetrics: MetricSet<{ readonly health: StoreHealth; readonly now: number }> = {

@@ -1,5 +1,5 @@
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
-import { createLaneLister, isBlankModule } from '../../stats/definitions/optics-lanes.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../protocol/stats/counter-increases.ts'
+import { createLaneLister, isBlankModule } from '../../protocol/stats/optics-lanes.ts'
 import {
   type DiskSample,
   HARDWARE_COUNTERS,
@@ -14,7 +14,7 @@ import {
   type SampleKind,
   type SensorSample,
   type ServiceSample,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { Exposition } from './exposition.ts'
 import { type Collector, defineCounter, defineGauge, divide, type MetricSet } from './metric-set.ts'
 

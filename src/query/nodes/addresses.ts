@@ -1,9 +1,9 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
+import { ADDRESS_USES, type NodeAddress } from '../../protocol/query/nodes.ts'
+import type { MissingRowsCallback, StoreReader } from '../../protocol/store/read-model.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { ADDRESS_USES, type NodeAddress } from '../definitions/nodes.ts'
-import type { MissingRowsCallback, StoreReader } from '../definitions/store-reader.ts'
 
 const MAX_ADDRESSES = 4
 const MAX_FIELD_CHARS = 64

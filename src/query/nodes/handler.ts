@@ -2,6 +2,15 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatLabels } from '../../base/text/net/labels.ts'
 import { evaluateDevice, evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import type { NodeAddress, NodeRecord } from '../../protocol/query/nodes.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type {
+  AgentRecord,
+  MissingRowsCallback,
+  PendingAgent,
+  StoreHealth,
+  StoreReader,
+} from '../../protocol/store/read-model.ts'
 import type { Device } from '../../settings/devices/schema.ts'
 import { PENDING_AGENT_TTL_MS } from '../../settings/enrollment/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
@@ -20,15 +29,6 @@ import {
   renderResultTable,
 } from '../core/handler.ts'
 import { toHeaders } from '../core/result-columns.ts'
-import type { NodeAddress, NodeRecord } from '../definitions/nodes.ts'
-import { builtinQueries } from '../definitions/specs.ts'
-import type {
-  AgentRecord,
-  MissingRowsCallback,
-  PendingAgent,
-  StoreHealth,
-  StoreReader,
-} from '../definitions/store-reader.ts'
 import { readHostsWithoutTimeDaemon, toAgentJson } from '../show/agents.ts'
 import { readMainAddresses } from './addresses.ts'
 import {

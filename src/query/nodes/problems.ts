@@ -1,15 +1,15 @@
 /* Says what is wrong with a node's reporting, and what to do about it. */
 
-import { quotaReasons } from '../../base/messages/quota-reasons.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { type AgentLiveness, hasClockSkew, isPolled } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
-import type { DeviceState } from '../../poller/definitions/device-state.ts'
+import { quotaReasons } from '../../protocol/messages/quota-reasons.ts'
+import type { DeviceState } from '../../protocol/poller/device-state.ts'
+import type { ApprovalRequest, NodeProblem } from '../../protocol/query/nodes.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { getActiveQuota } from '../core/agent-warnings.ts'
-import type { ApprovalRequest, NodeProblem } from '../definitions/nodes.ts'
-import type { AgentRecord } from '../definitions/store-reader.ts'
 
 const MAX_REASON_CHARS = 300
 

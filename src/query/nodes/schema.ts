@@ -1,3 +1,4 @@
+import { ADDRESS_USES, NODE_STATUSES, PROBLEM_CODES, PROBLEM_LEVELS } from '../../protocol/query/nodes.ts'
 import { pendingAgentJsonSchema } from '../core/agent-warnings.ts'
 import {
   createArraySchema,
@@ -7,7 +8,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
-import { ADDRESS_USES, NODE_STATUSES, PROBLEM_CODES, PROBLEM_LEVELS } from '../definitions/nodes.ts'
 import { AGENTS_SCHEMA } from '../show/agents.ts'
 
 const { labels, unaccepted, device, ntpSync, sysUptime, agentUptime, lastChanged } = AGENTS_SCHEMA.fields

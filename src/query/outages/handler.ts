@@ -1,5 +1,3 @@
-import { ApiError } from '../../base/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import {
   formatMarkdownCode,
   formatMarkdownHeading,
@@ -8,10 +6,13 @@ import {
 import { toPrintable } from '../../base/text/format/table.ts'
 import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { Outage } from '../../detect/definitions/outages/outage.ts'
-import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
-import { listOutageFacts, listPathCells } from '../../detect/definitions/outages/outage-text.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
+import { ApiError } from '../../protocol/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { Outage } from '../../protocol/outages/outage.ts'
+import type { GapJson, OutageJson } from '../../protocol/outages/outage-json.ts'
+import { listOutageFacts, listPathCells } from '../../protocol/outages/outage-text.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -26,7 +27,6 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { rankOutageCauses } from './cause-query.ts'
 import { OUTAGES_SCHEMA, toGapJson, toOutageJson } from './json.ts'
 import { formatTime, renderTables, toGapTable, toOutageTable } from './outage-tables.ts'

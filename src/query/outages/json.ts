@@ -1,10 +1,5 @@
-import {
-  type Boundary,
-  GAP_REASONS,
-  type Outage,
-  type RecordingGap,
-} from '../../detect/definitions/outages/outage.ts'
-import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
+import { type Boundary, GAP_REASONS, type Outage, type RecordingGap } from '../../protocol/outages/outage.ts'
+import type { GapJson, OutageJson } from '../../protocol/outages/outage-json.ts'
 import { CHANGE_SUMMARY_COLUMNS } from '../changes/show-changes.ts'
 import {
   createArraySchema,

@@ -1,12 +1,12 @@
 import { formatMarkdownHeading, formatMarkdownTable } from '../../base/text/format/markdown.ts'
-import type { GapJson, OutageJson } from '../../detect/definitions/outages/outage-json.ts'
+import type { GapJson, OutageJson } from '../../protocol/outages/outage-json.ts'
 import {
   formatAffected,
   formatGapNodes,
   formatLength,
   formatStart,
   type TimeFormatter,
-} from '../../detect/definitions/outages/outage-text.ts'
+} from '../../protocol/outages/outage-text.ts'
 import type { Block, TableBlock } from '../core/blocks.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { GAP_COLUMNS, OUTAGES_SCHEMA } from './json.ts'

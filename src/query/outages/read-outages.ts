@@ -1,6 +1,8 @@
-import { ApiError } from '../../base/messages/errors.ts'
-import { STALE_MS } from '../../detect/definitions/alerts/timing.ts'
-import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../detect/definitions/outages/node-list.ts'
+import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
+import type { HistoryAccess } from '../../history/read/history-access.ts'
+import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import { ApiError } from '../../protocol/messages/errors.ts'
+import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../protocol/outages/node-list.ts'
 import {
   type Boundary,
   GAP_KEY_PREFIX,
@@ -9,10 +11,8 @@ import {
   OUTAGE_SERIES,
   type Outage,
   type RecordingGap,
-} from '../../detect/definitions/outages/outage.ts'
-import { parseOutageRows } from '../../detect/definitions/outages/outage-rows.ts'
-import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
-import type { HistoryAccess } from '../../history/read/history-access.ts'
+} from '../../protocol/outages/outage.ts'
+import { parseOutageRows } from '../../protocol/outages/outage-rows.ts'
 import type { QueryDataSources } from '../core/handler.ts'
 
 /** What happened during a gap is noticed within this time of its end. */

@@ -1,13 +1,13 @@
 import { statSync } from 'node:fs'
-import {
-  NODE_IDENTITY_HEADER,
-  NODE_KEY_HEADER,
-  parseNodeHostname,
-} from '../../access/definitions/read-access.ts'
 import { readNodeApiToken } from '../../base/config/node-api-token.ts'
 import { readFileIfExists } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import {
+  NODE_IDENTITY_HEADER,
+  NODE_KEY_HEADER,
+  parseNodeHostname,
+} from '../../protocol/access/read-access.ts'
 
 /** The agent writes the identity when it starts, and normally enrolls within a second. */
 const ENROLLING_MS = 10_000

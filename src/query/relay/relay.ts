@@ -1,27 +1,27 @@
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
-import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
-import { type HttpTimeouts, sendRequest } from '../../base/http/client/request.ts'
-import type { PinnedServerCertificates } from '../../base/http/pinned-certificates.ts'
-import { type HttpReply, toProblemReply } from '../../base/http/reply.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../base/http/unexpected-error.ts'
-import { createProblem } from '../../base/messages/problem.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../base/platform/net/tls-connect.ts'
 import { readVersionedFile } from '../../base/platform/versioned-files.ts'
+import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
+import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type HttpTimeouts, sendRequest } from '../../http/client/request.ts'
+import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
+import { type HttpReply, toProblemReply } from '../../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
+import { HTTPS_CERT_SUBJECT } from '../../protocol/cluster/connection-stats.ts'
 import {
   EXIT_STATUS_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../base/protocol/local-api.ts'
-import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
-import { parseErrorResponse } from '../../base/text/parse/error-response.ts'
-import { HTTPS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
+} from '../../protocol/cluster/local-api.ts'
+import { createProblem } from '../../protocol/messages/problem.ts'
+import { runQueryRoute } from '../../protocol/query/routes.ts'
 import { toWireRequest } from '../../settings/sites/site-query.ts'
-import { runQueryRoute } from '../definitions/routes.ts'
 import type { NodeCredentials } from './node-credentials.ts'
 
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })

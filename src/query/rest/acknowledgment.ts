@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
-import { HttpError, type HttpReply } from '../../base/http/reply.ts'
-import type { RouteInput } from '../../base/protocol/route.ts'
-import { alertByTokenRoute } from '../../detect/definitions/alerts/routes.ts'
-import { BASELINE_QUERY_TIMEOUT_MS } from '../../detect/definitions/baseline-commands.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { alertByTokenRoute } from '../../protocol/alerts/routes.ts'
+import { BASELINE_QUERY_TIMEOUT_MS } from '../../protocol/checks/baseline-commands.ts'
+import type { RouteInput } from '../../protocol/core/route.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { acceptanceRoute, acknowledgmentRoute, type RestWriteRoute, toPathPattern } from './write-routes.ts'
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
-import { HttpError, type HttpReply } from '../../base/http/reply.ts'
-import { changeByTokenRoute } from '../../detect/definitions/change-gate/routes.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { changeByTokenRoute } from '../../protocol/change-gate/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import {
   changeBeginRoute,

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { HttpError, type HttpReply } from '../../base/http/reply.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
 import {
   type ApplyRequest,
   CONFIGURATION_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { InvalidParametersError } from '../../base/grammar/rest-parameters.ts'
+import { toSafeJson } from '../../base/text/format/json.ts'
 import {
   abortResponse,
   HttpError,
@@ -7,15 +7,15 @@ import {
   sendReply,
   toErrorReply,
   toProblemReply,
-} from '../../base/http/reply.ts'
-import { TokenBucket } from '../../base/http/token-bucket.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { createProblem } from '../../base/messages/problem.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { toSafeJson } from '../../base/text/format/json.ts'
-import { DOCUMENT_FORMATS, findDocumentFormat } from '../definitions/document-formats.ts'
-import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../definitions/routes.ts'
-import { classifyQuery } from '../definitions/specs.ts'
+} from '../../http/reply.ts'
+import { TokenBucket } from '../../http/token-bucket.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { InvalidParametersError } from '../../protocol/grammar/rest-parameters.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { createProblem } from '../../protocol/messages/problem.ts'
+import { networkMetricsRoute, openApiRoute, REST_PATH_PREFIX } from '../../protocol/query/routes.ts'
+import { classifyQuery } from '../../protocol/query/specs.ts'
+import { DOCUMENT_FORMATS, findDocumentFormat } from '../core/document-formats.ts'
 import type { MetricsEndpoint } from '../metrics/endpoint.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
 import { type QueryQueues, selectQueue } from '../service/scheduler.ts'

@@ -1,13 +1,15 @@
-import { parseRangePlaceholder } from '../../base/grammar/placeholder-types.ts'
-import type { RestParameter } from '../../base/grammar/rest-parameters.ts'
-import { PROBLEM_CONTENT_TYPE } from '../../base/messages/problem.ts'
-import { MAX_PAGE_ROWS } from '../../base/protocol/local-api.ts'
-import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
+import { VERSION } from '../../base/version.ts'
+import { MAX_COMMENT_CHARS } from '../../protocol/alerts/alert.ts'
+import { MAX_PAGE_ROWS } from '../../protocol/cluster/local-api.ts'
+import { parseRangePlaceholder } from '../../protocol/grammar/placeholder-types.ts'
+import type { RestParameter } from '../../protocol/grammar/rest-parameters.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../protocol/messages/problem.ts'
+import { REST_PATH_PREFIX } from '../../protocol/query/routes.ts'
 import { isSiteQuery } from '../../settings/sites/site-query.ts'
 import { publicTables } from '../../tables/index.ts'
-import { VERSION } from '../../version.ts'
 import { acknowledgmentSchema } from '../alerts/json.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
+import { DOCUMENT_FORMATS, type DocumentFormat } from '../core/document-formats.ts'
 import {
   booleanSchema,
   createEnumSchema,
@@ -21,8 +23,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { describeTableFields } from '../core/row-schema.ts'
-import { DOCUMENT_FORMATS, type DocumentFormat } from '../definitions/document-formats.ts'
-import { REST_PATH_PREFIX } from '../definitions/routes.ts'
 import { SILENCE_FIELDS } from '../show/silences.ts'
 import { SITE_PARAMETER, SITE_RESULT_FIELDS, SITE_ROW_FIELDS, siteStatusComponent } from '../sites/schema.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, type RestRoute } from './routes.ts'

@@ -1,14 +1,14 @@
+import { MAX_PAGE_ROWS } from '../../protocol/cluster/local-api.ts'
 import {
   deriveQueryParameters,
   InvalidParametersError,
   type RestParameterMapping,
-} from '../../base/grammar/rest-parameters.ts'
-import { MAX_PAGE_ROWS } from '../../base/protocol/local-api.ts'
+} from '../../protocol/grammar/rest-parameters.ts'
 import { isSiteQuery } from '../../settings/sites/site-query.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
+import { type DocumentFormat, listDocumentFormats } from '../core/document-formats.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
-import { type DocumentFormat, listDocumentFormats } from '../definitions/document-formats.ts'
 import { queryHandlers } from '../service/registry.ts'
 
 /** The size of a page that has a cursor but no limit. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
-import { HttpError, type HttpReply } from '../../base/http/reply.ts'
-import { silenceByTokenRoute } from '../../notifier/definitions/routes.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { silenceByTokenRoute } from '../../protocol/notifier/routes.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { type RestWriteRoute, silenceRoute, silencesRoute, toPathPattern } from './write-routes.ts'
 

@@ -1,10 +1,10 @@
 import type { ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
-import { abortResponse, type HttpReply, toErrorReply } from '../../base/http/reply.ts'
-import { OverloadedError } from '../../base/http/request-queue.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { Logger } from '../../base/platform/log.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
+import { abortResponse, type HttpReply, toErrorReply } from '../../http/reply.ts'
+import { OverloadedError } from '../../http/request-queue.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 
 type JsonResult = Readonly<Record<string, unknown>>
 

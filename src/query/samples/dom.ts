@@ -1,12 +1,12 @@
-import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatMeasurement } from '../../base/text/format/units.ts'
-import { createLaneLister, type LaneValue } from '../../stats/definitions/optics-lanes.ts'
-import { OPTICS_UNITS, type OpticsQuantity, type OpticsReading } from '../../stats/definitions/samples.ts'
+import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import { createLaneLister, type LaneValue } from '../../protocol/stats/optics-lanes.ts'
+import { OPTICS_UNITS, type OpticsQuantity, type OpticsReading } from '../../protocol/stats/samples.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { createEnumSchema, nullableNumberSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { createColumnView, defineSampleQuery, formatKnown, type SampleColumn } from './sample-query.ts'
 
 export const QUANTITY_BY_TYPE = {

@@ -1,8 +1,8 @@
-import { type DriverSample, withoutQueueCounters } from '../../stats/definitions/samples.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import { type DriverSample, withoutQueueCounters } from '../../protocol/stats/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { numberSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { defineSampleQuery } from './sample-query.ts'
 
 /** The other keys are the driver's counters, in lowercase. */

@@ -1,13 +1,13 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { formatPortSpeed } from '../../base/text/format/units.ts'
-import type { CounterValues } from '../../stats/definitions/counter-increases.ts'
-import { findInterfaceIncrease } from '../../stats/definitions/misread-counters.ts'
-import { computeUtilizationPercent } from '../../stats/definitions/samples.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { CounterValues } from '../../protocol/stats/counter-increases.ts'
+import { findInterfaceIncrease } from '../../protocol/stats/misread-counters.ts'
+import { computeUtilizationPercent } from '../../protocol/stats/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { nullableNumberSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import {
   createColumnView,
   defineSampleQuery,

@@ -1,6 +1,6 @@
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { RESOURCE_NAMES, type ResourceSeries } from '../../stats/gauge-store.ts'
 import { createEnumSchema, nullableStringSchema } from '../core/json-schema.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { formatPercent } from './sample-query.ts'
 import { defineSeriesQuery } from './series-query.ts'
 

@@ -1,11 +1,11 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatBytes } from '../../base/text/format/units.ts'
-import type { DiskSample, ResourceSample } from '../../stats/definitions/samples.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { DiskSample, ResourceSample } from '../../protocol/stats/samples.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { explainStatisticsFailure } from '../core/interface-usage.ts'
 import { nullableNumberSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { withFormat } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import {
   createColumnView,
   defineSampleQuery,

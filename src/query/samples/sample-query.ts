@@ -1,9 +1,11 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
-import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../stats/definitions/samples.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
+import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../protocol/stats/samples.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
@@ -18,8 +20,6 @@ import {
 import { booleanSchema, type ResultSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { toHeaders } from '../core/result-columns.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
-import type { AgentRecord } from '../definitions/store-reader.ts'
 
 type SamplesByHost<Kind extends SampleKind> = ReadonlyMap<string, LatestSample<Kind>>
 

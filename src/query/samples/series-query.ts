@@ -1,7 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatTable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import type { GaugeKind, GaugeSeries, GaugeStore } from '../../stats/gauge-store.ts'
 import { requirePointLimit, type Steps } from '../../stats/rate-series.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { isAdministrator } from '../../base/platform/accounts.ts'
 import type { PeerAccount } from '../../base/platform/native/ffi.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { READ_ONLY_USER_PREFIX } from '../../base/protocol/local-api.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { READ_ONLY_USER_PREFIX } from '../../protocol/cluster/local-api.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { builtinQueries, INTERNAL_QUERIES } from '../../protocol/query/specs.ts'
 import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../settings/api-tokens/scopes.ts'
-import { builtinQueries, INTERNAL_QUERIES } from '../definitions/specs.ts'
 
 /** Decides who may read the audit log without an API token. It names accounts and their addresses. */
 export class AuditAccessPolicy {

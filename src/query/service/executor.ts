@@ -1,19 +1,25 @@
 import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../base/config/secrets.ts'
-import { callRoute } from '../../base/http/client/call-route.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { ensurePeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../base/text/parse/time.ts'
-import { clusterViewSchema } from '../../cluster/definitions/cluster-view-schema.ts'
-import { clusterViewRoute } from '../../cluster/definitions/routes.ts'
-import { createChangeFeed } from '../../detect/monitor/change-feed.ts'
-import { LiveModel } from '../../detect/monitor/live-model.ts'
-import { ModelLease, ModelTurns } from '../../detect/monitor/model-turns.ts'
-import { CheckMonitor } from '../../detect/monitor/monitor.ts'
-import { reportCorruptChunkRoute } from '../../history/definitions/routes.ts'
+import { createChangeFeed } from '../../checks/monitor/change-feed.ts'
+import { LiveModel } from '../../checks/monitor/live-model.ts'
+import { ModelLease, ModelTurns } from '../../checks/monitor/model-turns.ts'
+import { CheckMonitor } from '../../checks/monitor/monitor.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
+import { callRoute } from '../../http/client/call-route.ts'
+import { clusterViewSchema } from '../../protocol/cluster/cluster-view-schema.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { clusterViewRoute } from '../../protocol/cluster/routes.ts'
+import { reportCorruptChunkRoute } from '../../protocol/history/routes.ts'
+import {
+  CONTINUOUS_CHECKS_QUERY,
+  EDIT_BASELINE_QUERY,
+  hasLiveModel,
+  usesLiveModel,
+} from '../../protocol/query/specs.ts'
 import type { ApiToken } from '../../settings/api-tokens/schema.ts'
 import { changeSetting } from '../../settings/changes/schema.ts'
 import { snapshotSetting } from '../../settings/snapshots/schema.ts'
@@ -48,12 +54,6 @@ import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
-import {
-  CONTINUOUS_CHECKS_QUERY,
-  EDIT_BASELINE_QUERY,
-  hasLiveModel,
-  usesLiveModel,
-} from '../definitions/specs.ts'
 import { HistoryLossDetector } from './history-loss-detector.ts'
 import { executeQuery } from './registry.ts'
 

@@ -4,8 +4,8 @@ import type {
   HistoryAccess,
   HistoryDiskUsage,
 } from '../../history/read/history-access.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
 import type { LocalHistory } from '../core/time-range.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 
 /**
  * Gives one query access to the history, and detects that netq-history has since pruned or dropped data at

@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http'
-import { HttpsServer, type HttpsServerOptions } from '../../base/http/https-server.ts'
-import { QUERY_HTTPS_PORT } from '../../base/protocol/local-api.ts'
-import { networkMetricsRoute, REST_ROOT } from '../definitions/routes.ts'
+import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
+import { QUERY_HTTPS_PORT } from '../../protocol/cluster/local-api.ts'
+import { networkMetricsRoute, REST_ROOT } from '../../protocol/query/routes.ts'
 
 /** Routes the metrics and all paths under /api/ to the REST listener, and the rest to RPC. */
 export const routeByPath =

@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http'
+import type { QueryLatencies } from '../../protocol/query/query-latency.ts'
+import { queryLatencyRoute } from '../../protocol/query/routes.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
-import type { QueryLatencies } from '../definitions/query-latency.ts'
-import { queryLatencyRoute } from '../definitions/routes.ts'
 import { queryHandlers } from './registry.ts'
 
 const BOUNDS_SECONDS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30]

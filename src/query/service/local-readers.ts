@@ -1,13 +1,13 @@
 import type { RequestListener } from 'node:http'
 import type { Socket } from 'node:net'
-import { createReaderRefusal } from '../../base/http/reader-refusal.ts'
-import { abortResponse, negotiateErrorFormat, sendReply, toProblemReply } from '../../base/http/reply.ts'
-import { errorToProblem } from '../../base/messages/error-http.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { isReader } from '../../base/platform/accounts.ts'
 import type { Logger } from '../../base/platform/log.ts'
 import type { PeerAccount } from '../../base/platform/native/ffi.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { createReaderRefusal } from '../../http/reader-refusal.ts'
+import { abortResponse, negotiateErrorFormat, sendReply, toProblemReply } from '../../http/reply.ts'
+import { errorToProblem } from '../../protocol/messages/error-http.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 
 interface LocalReaderDeps {
   readonly paths: InstallPaths

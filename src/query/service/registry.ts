@@ -1,7 +1,8 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { toSafeJson } from '../../base/text/format/json.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import type { builtinQueries } from '../../protocol/query/specs.ts'
 import { tables } from '../../tables/index.ts'
 import { alertsHandler } from '../alerts/handler.ts'
 import { changeEvaluationHandler } from '../change-gate/evaluate.ts'
@@ -28,7 +29,6 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { resolveSelector } from '../core/label-selection.ts'
-import type { builtinQueries } from '../definitions/specs.ts'
 import { flowsHandler } from '../flows/handler.ts'
 import { nodesHandler } from '../nodes/handler.ts'
 import { outageCauseHandler } from '../outages/cause-query.ts'

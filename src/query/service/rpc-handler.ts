@@ -1,24 +1,24 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
-import { getClientId } from '../../base/http/connection-limiter.ts'
+import type { Logger } from '../../base/platform/log.ts'
+import { readBodyText } from '../../base/platform/net/body.ts'
+import { getClientId } from '../../http/connection-limiter.ts'
 import {
   abortResponse,
   type HttpReply,
   negotiateErrorFormat,
   toErrorReply,
   toProblemReply,
-} from '../../base/http/reply.ts'
-import type { ResponseMemoryBudget } from '../../base/http/response-memory-budget.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { createProblem } from '../../base/messages/problem.ts'
-import type { Logger } from '../../base/platform/log.ts'
-import { readBodyText } from '../../base/platform/net/body.ts'
-import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../base/protocol/local-api.ts'
+} from '../../http/reply.ts'
+import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
+import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { createProblem } from '../../protocol/messages/problem.ts'
+import { aliveRoute, runQueryRoute } from '../../protocol/query/routes.ts'
+import { classifyQuery } from '../../protocol/query/specs.ts'
 import { SITE_QUERY_PREFIX } from '../../settings/sites/site-query.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
-import { aliveRoute, runQueryRoute } from '../definitions/routes.ts'
-import { classifyQuery } from '../definitions/specs.ts'
 import type { QueryLatencyRecorder } from './latency-recorder.ts'
 import { type QueryQueues, type QueryScheduler, selectQueue } from './scheduler.ts'
 

@@ -1,5 +1,5 @@
-import { ExecutionSlots, RequestQueue } from '../../base/http/request-queue.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
+import { ExecutionSlots, RequestQueue } from '../../http/request-queue.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 
 /**

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { TokenUse } from '../../access/definitions/token-use.ts'
-import { getRemoteAddress } from '../../base/http/connection-limiter.ts'
-import { HttpError } from '../../base/http/reply.ts'
 import type { Logger } from '../../base/platform/log.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import { HttpError } from '../../http/reply.ts'
+import type { TokenUse } from '../../protocol/access/token-use.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
 import { type ApiToken, isExpiredToken } from '../../settings/api-tokens/schema.ts'
 import {
   DEFAULT_TOKEN_SCOPES,

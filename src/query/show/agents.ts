@@ -7,7 +7,10 @@ import {
   isPolled,
 } from '../../network/state/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
-import { DEVICE_STATES } from '../../poller/definitions/device-state.ts'
+import { DEVICE_STATES } from '../../protocol/poller/device-state.ts'
+import type { PolledDevice } from '../../protocol/query/nodes.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { AgentRecord, PendingAgent, StoreHealth, StoreReader } from '../../protocol/store/read-model.ts'
 import { PENDING_AGENT_TTL_MS } from '../../settings/enrollment/schema.ts'
 import { ntpTable } from '../../tables/host/ntp.ts'
 import { servicesTable } from '../../tables/host/services.ts'
@@ -40,9 +43,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import type { PolledDevice } from '../definitions/nodes.ts'
-import { builtinQueries } from '../definitions/specs.ts'
-import type { AgentRecord, PendingAgent, StoreHealth, StoreReader } from '../definitions/store-reader.ts'
 
 const TABLES = [ntpTable.name, servicesTable.name]
 const TIME_SERVICES: readonly unknown[] = ['chrony', 'chronyd', 'ntp', 'ntpd', 'ntpsec', 'systemd-timesyncd']

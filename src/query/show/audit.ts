@@ -1,3 +1,4 @@
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import {
   AUDIT_CATEGORIES,
   AUDIT_RESULTS,
@@ -7,10 +8,10 @@ import {
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../../access/definitions/audit-events.ts'
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import type { ClusterView } from '../../base/protocol/local-api.ts'
-import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+} from '../../protocol/access/audit-events.ts'
+import type { ClusterView } from '../../protocol/cluster/local-api.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { MAX_CHANGES_PER_RESULT } from '../changes/history-range-scan.ts'
@@ -25,7 +26,6 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const DEFAULT_RANGE_MS = 86_400_000
 

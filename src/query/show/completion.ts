@@ -1,4 +1,5 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../protocol/query/specs.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
@@ -9,7 +10,6 @@ import {
   type QueryHandler,
   type QueryParams,
 } from '../core/handler.ts'
-import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../definitions/specs.ts'
 import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 

@@ -4,6 +4,8 @@ import { HostResolver, parseMacAddress } from '../../base/text/net/neighbor-iden
 import { indexOtherNames } from '../../network/state/network-state.ts'
 import { PeerResolver } from '../../network/state/peer-resolver.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { AgentRecord, StoreReader } from '../../protocol/store/read-model.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -11,8 +13,6 @@ import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-w
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import { createArraySchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
-import type { AgentRecord, StoreReader } from '../definitions/store-reader.ts'
 
 const COLUMNS = defineColumns({ name: 'Neighbor', chassisId: 'Chassis ID', seenOn: 'Seen On' })
 const FIELDS = {

@@ -1,8 +1,10 @@
 import { formatAge } from '../../base/text/format/duration.ts'
 import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
-import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
+import { DEVICE_STATE_LABELS } from '../../protocol/poller/device-state.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
+import { describeHold } from '../../protocol/values/held-device.ts'
 import { toHeldDevice } from '../../settings/devices/device-hold.ts'
-import { describeHold } from '../../settings/devices/held-device.ts'
 import { type Device, formatDeviceAddress } from '../../settings/devices/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import {
@@ -18,8 +20,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
-import type { AgentRecord, StoreHealth } from '../definitions/store-reader.ts'
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',

@@ -1,8 +1,9 @@
-import { warningsToJson } from '../../base/messages/query-warnings.ts'
 import { formatTable } from '../../base/text/format/table.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
+import { warningsToJson } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import type { InterfaceCounter } from '../../protocol/stats/counter-increases.ts'
 import {
   computeStepRates,
   MAX_SAMPLE_SPACING_MS,
@@ -13,7 +14,6 @@ import { defineQuery, type QueryDataSources, type QueryParams } from '../core/ha
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { planSteps, STEPS_SCHEMA_FIELDS, toStepsJson } from '../core/steps.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
 const isBytes = (counter: InterfaceCounter) => counter.endsWith('_bytes')

@@ -1,6 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import { isReplicaStale } from '../../base/protocol/heartbeat-timing.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../../stats/sample-archive.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
@@ -13,7 +14,6 @@ import {
 } from '../core/handler.ts'
 import { buildLagWarnings, readLossWarnings, readStatistics } from '../core/interface-usage.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
-import type { AgentRecord } from '../definitions/store-reader.ts'
 
 /** Reads the statistics of the interfaces that a query selects, in order and with their warnings. */
 export async function readSelectedInterfaces<T extends InterfaceKey>(

@@ -1,14 +1,14 @@
-import { type QueryWarning, warningsToJson } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
+import { type QueryWarning, warningsToJson } from '../../protocol/messages/query-warnings.ts'
+import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../protocol/stats/counter-increases.ts'
 import type { InterfaceCounterDeltas } from '../../stats/store.ts'
 import { defineQuery, type QueryDataSources, type QueryParams, toRecordsBlock } from '../core/handler.ts'
 import { parseStatsRange } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { toHeaders, withFormat } from '../core/result-columns.ts'
-import type { ResultColumn } from '../definitions/column-annotations.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
 interface UsageColumn extends ResultColumn {

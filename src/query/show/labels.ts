@@ -1,5 +1,6 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { isLabelSelector } from '../../base/text/net/node-selector.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { listLabeledNodes, type NodeLabels } from '../../settings/labels/node-labels.ts'
 import { LABEL_SOURCES } from '../../settings/labels/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
@@ -13,7 +14,6 @@ import {
 import { booleanSchema, createEnumSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import { selectLabeledHosts } from '../core/label-selection.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',

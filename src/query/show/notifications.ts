@@ -1,5 +1,6 @@
 import { formatAge } from '../../base/text/format/duration.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {
@@ -10,7 +11,6 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const COLUMNS = defineColumns({
   time: 'When',

@@ -1,9 +1,10 @@
-import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import { parseTypedHostAddress } from '../../base/text/net/typed-address.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
 import { preferAccepted } from '../../network/state/address-claims.ts'
+import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -14,7 +15,6 @@ import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handl
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 import { findServiceNames, type ServiceName } from './service-names.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const

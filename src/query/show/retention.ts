@@ -1,10 +1,11 @@
-import { queryWarnings } from '../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatBytes } from '../../base/text/format/units.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { readHostSizes } from '../../history/maintenance/size-retention.ts'
 import { readLosses } from '../../history/storage/lost-changes.ts'
-import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../settings/limits/schema.ts'
+import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
+import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../protocol/values/limits.ts'
 import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import {
@@ -15,7 +16,6 @@ import {
 } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const DAY_MS = 86_400_000
 

@@ -1,4 +1,10 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import type {
+  MissingRowsCallback,
+  RowPage,
+  ScanOptions,
+  StoreReader,
+} from '../../protocol/store/read-model.ts'
 import {
   formatRowKey,
   type QueryArguments,
@@ -6,7 +12,6 @@ import {
   type Table,
   type TableQuerySpec,
 } from '../../tables/core/table.ts'
-import type { MissingRowsCallback, RowPage, ScanOptions, StoreReader } from '../definitions/store-reader.ts'
 import { estimateRowChars, LowestKeysBuffer, type SelectedRow } from './lowest-keys-buffer.ts'
 
 /** The limit on the rows that one host has in the joined tables. */

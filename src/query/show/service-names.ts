@@ -1,8 +1,8 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parseEndpoint } from '../../base/text/net/endpoint.ts'
+import type { ScanOptions, StoreReader } from '../../protocol/store/read-model.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { KUBE_API_SERVICE, kubeServiceTable } from '../../tables/l3/kube-service.ts'
-import type { ScanOptions, StoreReader } from '../definitions/store-reader.ts'
 
 /** The nodes of a cluster have nearly the same rows, but one of them may be behind. */
 const NODES_PER_CLUSTER = 3

@@ -1,7 +1,8 @@
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { formatRule } from '../../notifier/definitions/notifications.ts'
-import { selectRuleHosts } from '../../notifier/definitions/rule-hosts.ts'
-import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../notifier/definitions/silence.ts'
+import { formatRule } from '../../protocol/alerts/notifications.ts'
+import { selectRuleHosts } from '../../protocol/notifier/rule-hosts.ts'
+import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../protocol/notifier/silence.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {
@@ -14,7 +15,6 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 const MAX_LISTED_NODES = 3
 

@@ -1,6 +1,6 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { applyQueryView, type StoredRow, type Table, type TableQuerySpec } from '../../tables/core/table.ts'
 import {
   type ChangeFilter,

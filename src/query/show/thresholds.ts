@@ -1,8 +1,9 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildCoverageWarnings, type RuleCoverage } from '../../settings/thresholds/coverage.ts'
 import { OBJECT_KINDS, type ObjectKind } from '../../settings/thresholds/events.ts'
 import { isSuppressed } from '../../settings/thresholds/schema.ts'
@@ -21,7 +22,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
 
 /** NetQ's ten columns, then ours. */
 const COLUMNS = defineColumns({

@@ -1,10 +1,10 @@
-import { isViewWord, POSITIONAL_NAMES } from '../../base/grammar/view-words.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { isViewWord, POSITIONAL_NAMES } from '../../protocol/grammar/view-words.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
-import type { StoreReader } from '../definitions/store-reader.ts'
 
 interface Target {
   readonly table: Table

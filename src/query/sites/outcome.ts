@@ -1,8 +1,12 @@
-import type { MessageJson } from '../../base/messages/catalog.ts'
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
-import { isNotFoundWarning, type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import type { SiteStatus } from '../../settings/sites/failure.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import type { MessageJson } from '../../protocol/messages/catalog.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import {
+  isNotFoundWarning,
+  type QueryWarning,
+  queryWarnings,
+} from '../../protocol/messages/query-warnings.ts'
+import type { SiteStatus } from '../../protocol/values/site-failures.ts'
 import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'
 
 export interface SiteResult extends Pick<SiteStatus, 'site' | 'server'> {

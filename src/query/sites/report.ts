@@ -1,6 +1,6 @@
-import { EXIT_STATUS } from '../../base/messages/exit-status.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
-import { SITE_FAILURES } from '../../settings/sites/failure.ts'
+import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
+import { SITE_FAILURES } from '../../protocol/values/site-failures.ts'
 import { type Block, formatBlocks, type TableBlock } from '../core/blocks.ts'
 import { MAX_TOTAL_BYTES } from './answer.ts'
 import type { MergedOutcome, SiteOutcome } from './outcome.ts'

@@ -1,4 +1,4 @@
-import { SITE_FAILURE_KINDS } from '../../settings/sites/failure.ts'
+import { SITE_FAILURE_KINDS } from '../../protocol/values/site-failures.ts'
 import {
   booleanSchema,
   createArraySchema,

@@ -1,22 +1,22 @@
 import type { IncomingMessage } from 'node:http'
-import { PinnedPool } from '../../base/http/client/pinned-pool.ts'
-import { type HttpRequest, sendRequest } from '../../base/http/client/request.ts'
+import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
+import { PinnedPool } from '../../http/client/pinned-pool.ts'
+import { type HttpRequest, sendRequest } from '../../http/client/request.ts'
 import {
   describeConnectionError,
   IdentityMismatchError,
   requireServerIdentity,
-} from '../../base/http/client/server-identity.ts'
+} from '../../http/client/server-identity.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../base/protocol/local-api.ts'
-import { stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
-import type { SiteFailureKind } from '../../settings/sites/failure.ts'
+} from '../../protocol/cluster/local-api.ts'
+import { aliveRoute, runQueryRoute } from '../../protocol/query/routes.ts'
+import type { SiteFailureKind } from '../../protocol/values/site-failures.ts'
 import type { SiteAccess, SiteServer } from '../../settings/sites/schema.ts'
-import { aliveRoute, runQueryRoute } from '../definitions/routes.ts'
 import {
   type ByteBudget,
   isFromStaleServer,

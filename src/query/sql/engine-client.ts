@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import type { ChannelError } from '../../base/platform/channel/channel.ts'
 import { ChildChannel } from '../../base/platform/channel/child-channel.ts'
 import { BUNDLE_DIR } from '../../base/platform/daemon/supervisor.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
 import type { SqlValue } from './types.ts'
 

@@ -1,5 +1,5 @@
+import type { SqlColumnType } from '../../protocol/query/sql-column.ts'
 import { parseUntrustedObject } from '../../store/read/stored-row.ts'
-import type { SqlColumnType } from '../definitions/sql-column.ts'
 
 /** A SQLite value in its JSON form. */
 export type SqlValue = string | number | null

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { QueryWarning } from '../../base/messages/query-warnings.ts'
 import { formatIsoMillis } from '../../base/text/parse/time.ts'
-import { type Alert, involvesHost } from '../../detect/definitions/alerts/alert.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
+import { type Alert, involvesHost } from '../../protocol/alerts/alert.ts'
+import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
+import type { AgentRecord, RowGroup, StoreHealth } from '../../protocol/store/read-model.ts'
 import { listAgentLabels } from '../../settings/labels/node-labels.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createCachedRowParser } from '../../store/read/stored-row.ts'
@@ -26,7 +27,6 @@ import {
   readSelectedHosts,
 } from '../core/handler.ts'
 import { parseStatsRange, readLossWarnings, readStatistics } from '../core/interface-usage.ts'
-import type { AgentRecord, RowGroup, StoreHealth } from '../definitions/store-reader.ts'
 import type { ViewRowSender } from './engine-client.ts'
 import { findPushableConditions } from './pushdown.ts'
 import {

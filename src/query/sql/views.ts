@@ -1,7 +1,7 @@
-import { INTERFACE_COUNTERS } from '../../stats/definitions/counter-increases.ts'
+import type { SqlColumnType } from '../../protocol/query/sql-column.ts'
+import { INTERFACE_COUNTERS } from '../../protocol/stats/counter-increases.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
 import { getTableTitle, publicTables } from '../../tables/index.ts'
-import type { SqlColumnType } from '../definitions/sql-column.ts'
 
 /** Field types by name, in column order. */
 export type SqlViewFields = Readonly<Record<string, SqlColumnType>>

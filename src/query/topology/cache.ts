@@ -1,9 +1,9 @@
-import { isUnexpectedError } from '../../base/http/unexpected-error.ts'
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../protocol/query/topology.ts'
 import type { QueryDataSources } from '../core/handler.ts'
-import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../definitions/topology.ts'
 import { buildTopologyGraph } from './graph.ts'
 import { type AssessedTopology, assessTopology } from './health.ts'
 import {

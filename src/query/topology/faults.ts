@@ -1,11 +1,11 @@
 /** Tells the culprit of each open alert from its victims, and picks the lost paths that a map draws. */
 
 import { isInSubnet } from '../../base/text/net/ip.ts'
-import { type Alert, findCulprit } from '../../detect/definitions/alerts/alert.ts'
-import { addUnlistedVictims, type LostTraffic } from '../../detect/definitions/alerts/alert-losses.ts'
-import { isSevere } from '../../detect/definitions/alerts/api-alerts.ts'
-import { isInternet } from '../../detect/definitions/alerts/diagnosis.ts'
-import type { LossyPath, TopologyFault, TopologyLink } from '../definitions/topology.ts'
+import { type Alert, findCulprit } from '../../protocol/alerts/alert.ts'
+import { addUnlistedVictims, type LostTraffic } from '../../protocol/alerts/alert-losses.ts'
+import { isSevere } from '../../protocol/alerts/api-alerts.ts'
+import { isInternet } from '../../protocol/alerts/diagnosis.ts'
+import type { LossyPath, TopologyFault, TopologyLink } from '../../protocol/query/topology.ts'
 import { toHostPairKey } from './graph.ts'
 
 /** More lines would hide the cables. */

@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import type { Neighbor } from '../../network/cabling/cable-graph.ts'
-import { findWorstState, type LinkState, type TopologyNode } from '../definitions/topology.ts'
+import { findWorstState, type LinkState, type TopologyNode } from '../../protocol/query/topology.ts'
 
 /** A row with its `hostname`, its `lastChanged` in epoch seconds, and `current: false` if it is stale. */
 export type FlatRow = Readonly<Record<string, unknown>>

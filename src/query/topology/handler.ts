@@ -1,19 +1,19 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatTable } from '../../base/text/format/table.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
-import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
-import { buildResultJson, createHostFilter, defineQuery } from '../core/handler.ts'
-import { toHeaders } from '../core/result-columns.ts'
-import { builtinQueries } from '../definitions/specs.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import {
   CABLE_STATES,
   type FullTopology,
   type LinkState,
   type SummarizedTopology,
   type TopologyLink,
-} from '../definitions/topology.ts'
+} from '../../protocol/query/topology.ts'
+import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
+import { buildResultJson, createHostFilter, defineQuery } from '../core/handler.ts'
+import { toHeaders } from '../core/result-columns.ts'
 import { formatKnown, formatPercent } from '../samples/sample-query.ts'
 import { TopologyCache, type TopologySnapshot } from './cache.ts'
 import type { AssessedTopology } from './health.ts'

@@ -2,12 +2,11 @@ import { formatShortList } from '../../base/text/format/short-list.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { BRIDGE_ROLE } from '../../base/text/net/labels.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
-import type { Alert, StoredCondition } from '../../detect/definitions/alerts/alert.ts'
 import { locateLoss } from '../../network/loss/locate.ts'
 import { PlaceIndex } from '../../network/loss/places.ts'
 import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
-import type { StoredRow } from '../../tables/core/table.ts'
+import type { Alert, StoredCondition } from '../../protocol/alerts/alert.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import {
   findWorstState,
   type LinkState,
@@ -17,7 +16,8 @@ import {
   type TopologyLink,
   type TopologyNode,
   type TopologyProblem,
-} from '../definitions/topology.ts'
+} from '../../protocol/query/topology.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
 import { bindAlertFinder, bindLossExplainer, toFault, withAllVictims } from './faults.ts'
 import {
   type CabledNode,

@@ -1,4 +1,11 @@
-import { DEVICE_STATES } from '../../poller/definitions/device-state.ts'
+import { DEVICE_STATES } from '../../protocol/poller/device-state.ts'
+import {
+  CABLE_STATES,
+  FAULT_ROLES,
+  NODE_LEVELS,
+  PROBLEM_SOURCES,
+  SLOW_TOPOLOGY_PARTS,
+} from '../../protocol/query/topology.ts'
 import {
   booleanSchema,
   createArraySchema,
@@ -14,13 +21,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
-import {
-  CABLE_STATES,
-  FAULT_ROLES,
-  NODE_LEVELS,
-  PROBLEM_SOURCES,
-  SLOW_TOPOLOGY_PARTS,
-} from '../definitions/topology.ts'
 
 const describe = (schema: JsonSchema, description: string): JsonSchema => ({ ...schema, description })
 const describeList = (fields: object, titles: Readonly<Record<string, string>>, description: string) =>
@@ -71,7 +71,7 @@ const lossyPathFields = {
   lossPercent: numberSchema,
 }
 
-/** Describes the types in query/definitions/topology.ts. */
+/** Describes the types in protocol/query/topology.ts. */
 export const TOPOLOGY_SCHEMA: ResultSchema = {
   name: 'links',
   columns: defineColumns({

@@ -1,4 +1,4 @@
-import { DEVICE_STATE_LABELS } from '../../poller/definitions/device-state.ts'
+import { DEVICE_STATE_LABELS } from '../../protocol/poller/device-state.ts'
 import {
   assignFaultRoles,
   type FaultRole,
@@ -11,7 +11,7 @@ import {
   type SummarizedTopology,
   type TopologyLink,
   type TopologyNode,
-} from '../definitions/topology.ts'
+} from '../../protocol/query/topology.ts'
 import { MAX_LOST_PATHS } from './faults.ts'
 import { type AssessedTopology, compareByLoad } from './health.ts'
 

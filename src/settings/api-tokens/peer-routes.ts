@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { tokenReferenceSchema } from '../../access/definitions/token-use.ts'
-import { ipSchema } from '../../base/messages/schemas.ts'
+import { tokenReferenceSchema } from '../../protocol/access/token-use.ts'
+import { ipSchema } from '../../protocol/values/schemas.ts'
 import { apiTokenSetting } from './schema.ts'
 
 /** Tells the master when, and from where, tokens were last used. */

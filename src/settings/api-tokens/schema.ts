@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import {
   MAX_CREATION_LEAD_MS,
   type NamedSettingDefinition,

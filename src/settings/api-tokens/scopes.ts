@@ -1,5 +1,5 @@
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import { classifyQuery } from '../../query/definitions/specs.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import { classifyQuery } from '../../protocol/query/specs.ts'
 
 /** The kinds of request that an API token can be limited to. Only the last five change anything. */
 export const TOKEN_SCOPES = [

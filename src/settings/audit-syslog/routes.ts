@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
 
 export const setAuditSyslogRoute = {
   path: '/v1/audit-syslog/set',

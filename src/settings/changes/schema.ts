@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { safeTextSchema, textListSchema } from '../../base/messages/schemas.ts'
-import type { PlannedChange } from '../../detect/definitions/change-gate/change.ts'
-import { gateReportSchema } from '../../detect/definitions/change-gate/storage.ts'
+import type { PlannedChange } from '../../protocol/change-gate/change.ts'
+import { gateReportSchema } from '../../protocol/change-gate/report-schema.ts'
+import { safeTextSchema, textListSchema } from '../../protocol/values/schemas.ts'
 import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
 
 export const changeSetting: SettingStorage<PlannedChange> = {

@@ -1,3 +1,3 @@
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
 
 export const showCustomChecksRoute = { path: '/v1/checks/show', role: 'reader' } satisfies AdminRoute

@@ -19,7 +19,7 @@ export interface CustomTableCheck extends CustomCheckBase {
   /** Hostnames or globs, separated by commas. */
   readonly hosts: string
   /**
-   * Conditions by field (base/text/parse/filter-condition.ts), of which any one must match. `where` selects
+   * Conditions by field (base/text/net/filter-condition.ts), of which any one must match. `where` selects
    * rows, and `must` tests them.
    */
   readonly where: Readonly<Record<string, readonly string[]>>

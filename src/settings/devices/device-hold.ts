@@ -3,8 +3,8 @@
  * the credential. So a device that a token has added or changed is held when its credential is replaced.
  */
 
+import type { HeldDevice } from '../../protocol/values/held-device.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../framework/named-setting.ts'
-import type { HeldDevice } from './held-device.ts'
 import { type Device, formatDeviceAddress } from './schema.ts'
 
 /** A device keeps the token as its author until an administrator accepts it or gives its address. */

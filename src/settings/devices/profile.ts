@@ -1,7 +1,7 @@
 /** A hardware profile: where a make keeps what the standard MIBs lack. */
 
 import * as z from 'zod'
-import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
+import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { namedRecordSchema } from '../framework/named-setting.ts'
 
 export const MAX_PROFILES = 100

@@ -1,5 +1,5 @@
-import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
+import type { AdminRoute, Zod } from '../../protocol/core/route.ts'
 import { namedRequest } from '../framework/routes.ts'
 
 /** Enough for the largest number of devices, with long names and their connection settings. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import { parseJumpHost } from '../../base/text/net/jump-host.ts'
+import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { namedRecordSchema } from '../framework/named-setting.ts'
 import { DRIVER_NAMES } from './drivers.ts'
 import { isDeviceFingerprint } from './fingerprint.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { MAX_HOSTS_PER_REQUEST } from '../../cluster/definitions/peer.ts'
+import { MAX_HOSTS_PER_REQUEST } from '../../protocol/cluster/peer.ts'
 
 const hostname = z.string().max(253)
 

@@ -1,6 +1,6 @@
+import { ENROLLMENT_MODES } from '../../protocol/values/enrollment-modes.ts'
 import type { NamedSettingRecord } from '../framework/named-setting.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
-import { ENROLLMENT_MODES } from './modes.ts'
 
 export interface EnrollmentToken extends NamedSettingRecord {
   /** The expiry, in epoch milliseconds. */

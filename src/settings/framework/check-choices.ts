@@ -1,4 +1,4 @@
-import { checkNames, checkSpecs } from '../../query/definitions/check-specs.ts'
+import { checkNames, checkSpecs } from '../../protocol/query/check-specs.ts'
 import { type Choices, toChoices } from './section-form.ts'
 
 export const CHECK_CHOICES: Choices = toChoices(checkNames, (name) => {

@@ -2,7 +2,7 @@
 
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { toPrintable, truncatePrintable } from '../../base/text/format/table.ts'
-import type { HeldDevice } from '../devices/held-device.ts'
+import type { HeldDevice } from '../../protocol/values/held-device.ts'
 
 export const MAX_CONFIGURATION_BYTES = 8_000_000
 

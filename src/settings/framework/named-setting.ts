@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import type { CommandResult } from '../../base/messages/command-results.ts'
-import type { ErrorValue } from '../../base/messages/errors.ts'
-import { SETTING_NAME_PATTERN, safeTextSchema } from '../../base/messages/schemas.ts'
+import type { CommandResult } from '../../protocol/messages/command-results.ts'
+import type { ErrorValue } from '../../protocol/messages/errors.ts'
+import { SETTING_NAME_PATTERN, safeTextSchema } from '../../protocol/values/schemas.ts'
 import type { RecordRoutes } from './routes.ts'
 
 /** The fields that every record of a named setting has. */
@@ -33,7 +33,7 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   /** Names the Redis hash `c:<key>` and, unless there is a `jsonKey`, the list in JSON output. */
   readonly key: string
   readonly jsonKey?: string
-  /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
+  /** Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
   /** Validates a record that a peer forwards to the master. */
   readonly schema: z.ZodType<T>

@@ -1,5 +1,5 @@
 import type { ZodType } from 'zod'
-import type { AdminRoute, Route, RouteRole, Zod } from '../../base/protocol/route.ts'
+import type { AdminRoute, Route, RouteRole, Zod } from '../../protocol/core/route.ts'
 import { type ApplyRequest, MAX_CONFIGURATION_BYTES } from './configuration.ts'
 
 const MAX_SECRETS = 10_000

@@ -1,7 +1,7 @@
 import type { ZodType } from 'zod'
-import type { CommandResult } from '../../base/messages/command-results.ts'
-import type { ErrorValue } from '../../base/messages/errors.ts'
-import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../protocol/core/route.ts'
+import type { CommandResult } from '../../protocol/messages/command-results.ts'
+import type { ErrorValue } from '../../protocol/messages/errors.ts'
 import type { FieldForm } from './section-form.ts'
 
 interface ScalarSettingDeclaration<V extends string, Name extends string> {
@@ -28,7 +28,7 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly form?: FieldForm
   /** The page that explains the setting, relative to `docs/`. */
   readonly guide: string
-  /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
+  /** Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never restored. */
   readonly restore: 'adopt' | 'never'
   /** Replace the messages `bad-setting` and `setting-changed`, and the text of `show`. */
   readonly invalidCode?: ErrorValue['code']

@@ -1,4 +1,4 @@
-import { probeAddressSchema } from '../../agent/definitions/probe-assignment.ts'
+import { probeAddressSchema } from '../../protocol/agent/probe-assignment.ts'
 import type { IntentRule } from './schema.ts'
 
 /** Returns why no packet may be sent for a rule, or undefined if it can be probed. */

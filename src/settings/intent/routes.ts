@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
 import { uploadRequest } from '../framework/routes.ts'
 import { MAX_INTENT_UPLOAD_BYTES } from './schema.ts'
 

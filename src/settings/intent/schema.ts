@@ -1,4 +1,4 @@
-/** What operators declare about their network. settings/intent/server/intent-file.ts reads their file. */
+/** What operators declare about their network. admin/uploads/intent-file.ts reads their file. */
 
 export const INTENT_RULE_KINDS = ['reach', 'never', 'anycast'] as const
 export const INTENT_PROTOCOLS = ['tcp', 'udp', 'icmp'] as const

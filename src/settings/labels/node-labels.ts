@@ -1,5 +1,5 @@
 import type { LabeledNode } from '../../base/text/net/node-selector.ts'
-import type { AgentRecord } from '../../query/definitions/store-reader.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import {
   assignLabels,
   listLabelSources,

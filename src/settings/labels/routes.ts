@@ -1,4 +1,3 @@
-import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
 import { isValidHostname, normalizeHostname } from '../../base/text/net/hostname.ts'
 import {
   LABEL_KEY_PATTERN,
@@ -9,6 +8,7 @@ import {
   MAX_LABELS,
   parseLabel,
 } from '../../base/text/net/labels.ts'
+import type { AdminRoute, Zod } from '../../protocol/core/route.ts'
 
 /** Twice MAX_STORED_LABEL_CHARS. */
 const MAX_BODY_BYTES = 8_000_000

@@ -1,5 +1,3 @@
-import { type CommandResult, commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import {
   createNodeMatcher,
@@ -7,6 +5,8 @@ import {
   isLabelSelector,
   type LabeledNode,
 } from '../../base/text/net/node-selector.ts'
+import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 
 /** Throws ApiError for a malformed label selector. Accepts any hostname pattern. */
 export function requireValidSelector(pattern: string): void {

@@ -1,5 +1,5 @@
+import { LIMIT_DEFINITIONS, toLimitCliName } from '../../protocol/values/limits.ts'
 import type { FieldForm, SectionForm } from '../framework/section-form.ts'
-import { LIMIT_DEFINITIONS, toLimitCliName } from './schema.ts'
 
 /** @param key such as `hosts`, or `history-days:route` for one table */
 function describeLimit(key: string): FieldForm {

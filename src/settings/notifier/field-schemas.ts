@@ -5,7 +5,7 @@ import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
 import { parseCertificates } from '../../base/text/net/credential-formats.ts'
 import { isHttpUrl } from '../../base/text/net/endpoint.ts'
 import { parseProxyUrl } from '../../base/text/net/proxy-url.ts'
-import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES, type Severity } from '../../protocol/alerts/notifications.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'
 
 /** Output names that are not integrations. */

@@ -1,4 +1,4 @@
-import type { AdminAction } from '../../console/definitions/console-api.ts'
+import type { AdminAction } from '../../protocol/console/console-api.ts'
 
 /** A form on the console's cluster page. */
 export const TEST_CHANNEL_ACTION: AdminAction = {

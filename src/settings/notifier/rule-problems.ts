@@ -1,7 +1,7 @@
 import { isLabelSelector } from '../../base/text/net/node-selector.ts'
 import { convertGlobToRegex } from '../../base/text/parse/glob.ts'
 import { isFullRegexMatch, validateRegex } from '../../base/text/parse/regex.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 
 export interface RuleProblem {

@@ -4,14 +4,14 @@ import { isLabelSelector, isNodePattern } from '../../base/text/net/node-selecto
 import { validateRegex } from '../../base/text/parse/regex.ts'
 import { parseIsoTime } from '../../base/text/parse/time.ts'
 import { findZoneOffset } from '../../base/text/parse/timestamp.ts'
-import { MAX_COMMENT_CHARS } from '../../detect/definitions/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../protocol/alerts/alert.ts'
 import {
   FILTER_RULE_KEYS,
   type FilterRule,
   type FilterRuleKey,
   SEVERITIES,
-} from '../../notifier/definitions/notifications.ts'
-import { WEEK_MS } from '../../notifier/definitions/silence.ts'
+} from '../../protocol/alerts/notifications.ts'
+import { WEEK_MS } from '../../protocol/notifier/silence.ts'
 import { integrationSchema } from './channel-types.ts'
 import { proxySchema } from './field-schemas.ts'
 import { syslogServerSchema } from './syslog-server.ts'

@@ -1,4 +1,4 @@
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import {
   type Choices,

@@ -1,5 +1,5 @@
+import { READ_ACCESS_MODES } from '../../protocol/values/read-access-modes.ts'
 import { defineScalarSetting } from '../framework/scalar-setting.ts'
-import { READ_ACCESS_MODES } from './modes.ts'
 
 export const readAccessSetting = defineScalarSetting({
   name: 'read-access',

@@ -1,4 +1,4 @@
-import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
+import type { AdminRoute, Zod } from '../../protocol/core/route.ts'
 import { defineRecordRoutes } from '../framework/routes.ts'
 
 const recordRoutes = defineRecordRoutes('sites', 'site')

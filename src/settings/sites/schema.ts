@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { ipSchema } from '../../base/messages/schemas.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { API_TOKEN_PATTERN } from '../../base/text/net/credential-formats.ts'
 import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../base/text/net/fingerprint.ts'
+import { ipSchema } from '../../protocol/values/schemas.ts'
 import {
   type NamedSettingRecord,
   type NamedSettingView,

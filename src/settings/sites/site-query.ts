@@ -1,5 +1,5 @@
-import type { QueryRequest } from '../../base/protocol/local-api.ts'
-import type { builtinQueries } from '../../query/definitions/specs.ts'
+import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
+import type { builtinQueries } from '../../protocol/query/specs.ts'
 import { tables } from '../../tables/index.ts'
 
 /** The words that select every site and this cluster. No site can have them as its name. */

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../base/text/parse/time.ts'
+import { commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,

@@ -1,4 +1,4 @@
-import type { AdminRoute } from '../../base/protocol/route.ts'
+import type { AdminRoute } from '../../protocol/core/route.ts'
 
 export const setSsoRoute = {
   path: '/v1/sso/set',

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { SchemaOutput } from '../../base/messages/schemas.ts'
+import type { SchemaOutput } from '../../protocol/values/schemas.ts'
 import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
 
 /** The name of the setting's only record. */

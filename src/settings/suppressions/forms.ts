@@ -1,6 +1,6 @@
 /** The forms on the console's validation page. */
 
-import type { AdminAction } from '../../console/definitions/console-api.ts'
+import type { AdminAction } from '../../protocol/console/console-api.ts'
 
 const toDefaultName = (check: string, host: string) =>
   `${check}-${host === '' ? 'all' : host}`.replaceAll(/[^\w.-]/g, '_').slice(0, 64)

@@ -1,13 +1,13 @@
 import { z } from 'zod'
-import { commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatAge } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
 import { compileAddressGlob } from '../../base/text/net/typed-address.ts'
 import { isFullRegexMatch, validateRegex } from '../../base/text/parse/regex.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { checkNames } from '../../query/definitions/check-specs.ts'
+import { commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { checkNames } from '../../protocol/query/check-specs.ts'
+import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { withField } from '../framework/field-errors.ts'
 import {
   type NamedSettingDefinition,

@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
 import { formatGlobSuggestion } from '../../base/text/parse/glob-suggestions.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { type MeasurementFeed, OBJECT_KINDS, type ThresholdEvent } from './events.ts'
 import type { ThresholdRule } from './schema.ts'
 

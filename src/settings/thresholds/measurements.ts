@@ -1,12 +1,8 @@
 /** Converts samples and table rows to the values that threshold rules compare. */
 
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/definitions/counter-increases.ts'
-import { findInterfaceIncrease, type MisreadDetector } from '../../stats/definitions/misread-counters.ts'
-import {
-  createLaneLister,
-  LASER_QUANTITIES,
-  MAX_DARK_LANE_VALUE,
-} from '../../stats/definitions/optics-lanes.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../protocol/stats/counter-increases.ts'
+import { findInterfaceIncrease, type MisreadDetector } from '../../protocol/stats/misread-counters.ts'
+import { createLaneLister, LASER_QUANTITIES, MAX_DARK_LANE_VALUE } from '../../protocol/stats/optics-lanes.ts'
 import {
   computeUtilizationPercent,
   type DiskSample,
@@ -18,7 +14,7 @@ import {
   SAMPLE_INTERVALS_MS,
   type Sample,
   type SampleData,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'

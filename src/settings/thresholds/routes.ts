@@ -1,5 +1,5 @@
-import type { AdminRoute, Zod } from '../../base/protocol/route.ts'
-import { SEVERITIES } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import type { AdminRoute, Zod } from '../../protocol/core/route.ts'
 import { namedRequest } from '../framework/routes.ts'
 
 export const MAX_RULE_CHANNELS = 20

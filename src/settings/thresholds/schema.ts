@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
-import { SEVERITIES, type Severity } from '../../notifier/definitions/notifications.ts'
+import { SEVERITIES, type Severity } from '../../protocol/alerts/notifications.ts'
 import {
   MAX_CREATION_LEAD_MS,
   type NamedSettingRecord,

@@ -1,6 +1,6 @@
 import { isKubeServiceName } from '../../base/text/net/hostname.ts'
 import { normalizeIp } from '../../base/text/net/ip.ts'
-import { builtinQueries } from '../../query/definitions/specs.ts'
+import { builtinQueries } from '../../protocol/query/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { INTENT_PROTOCOLS, type IntentRule } from '../intent/schema.ts'

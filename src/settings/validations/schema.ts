@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { commandResults } from '../../base/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { SETTING_NAME_PATTERN } from '../../base/messages/schemas.ts'
 import { formatDuration } from '../../base/text/format/duration.ts'
 import { toPrintable } from '../../base/text/format/table.ts'
-import type { ValidationSchedule } from '../../detect/definitions/alerts/validation-result.ts'
-import { checkNames } from '../../query/definitions/check-specs.ts'
+import type { ValidationSchedule } from '../../protocol/alerts/validation-result.ts'
+import { commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { checkNames } from '../../protocol/query/check-specs.ts'
+import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { withField } from '../framework/field-errors.ts'
 import {
   type NamedSettingDefinition,

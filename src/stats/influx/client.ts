@@ -1,6 +1,6 @@
 import { attempt } from '../../base/attempt.ts'
-import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
 import { INFLUX_ADMIN_USER } from './names-and-ports.ts'
 

@@ -1,6 +1,6 @@
-import { MAX_POINT_CHARS } from '../../cluster/definitions/peer.ts'
-import { createLaneLister } from '../definitions/optics-lanes.ts'
-import type { OpticsQuantity, SampleData } from '../definitions/samples.ts'
+import { MAX_POINT_CHARS } from '../../protocol/cluster/peer.ts'
+import { createLaneLister } from '../../protocol/stats/optics-lanes.ts'
+import type { OpticsQuantity, SampleData } from '../../protocol/stats/samples.ts'
 import type { HostGaugeSample } from '../gauge-store.ts'
 import { encodeTagValue } from './line-protocol.ts'
 

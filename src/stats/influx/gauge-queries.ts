@@ -1,10 +1,10 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import {
   type DiskSample,
   type OpticsQuantity,
   SAMPLE_INTERVALS_MS,
   type Sample,
-} from '../definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { GaugeKind, GaugeSeries, OpticsSeries, ResourceName, ResourceSeries } from '../gauge-store.ts'
 import { MAX_SAMPLE_SPACING_MS, requirePointLimit, type Steps } from '../rate-series.ts'
 import type { InterfaceFilter } from '../sample-archive.ts'

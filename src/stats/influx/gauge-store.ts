@@ -1,4 +1,4 @@
-import type { OpticsQuantity, Sample } from '../definitions/samples.ts'
+import type { OpticsQuantity, Sample } from '../../protocol/stats/samples.ts'
 import type {
   GaugeStore,
   HostGaugeSample,

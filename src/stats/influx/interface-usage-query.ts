@@ -3,8 +3,8 @@ import {
   INTERFACE_COUNTERS,
   mapCounters,
   sumCounterIncreases,
-} from '../definitions/counter-increases.ts'
-import { dropMisreadSamples } from '../definitions/misread-counters.ts'
+} from '../../protocol/stats/counter-increases.ts'
+import { dropMisreadSamples } from '../../protocol/stats/misread-counters.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'

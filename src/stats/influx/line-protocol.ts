@@ -1,6 +1,6 @@
 import { unescape as unescapeQuery } from 'node:querystring'
-import { INTERFACE_COUNTERS } from '../definitions/counter-increases.ts'
-import type { StatsStreamEntry } from '../definitions/samples.ts'
+import { INTERFACE_COUNTERS } from '../../protocol/stats/counter-increases.ts'
+import type { StatsStreamEntry } from '../../protocol/stats/samples.ts'
 import { SAMPLES_MEASUREMENT } from './names-and-ports.ts'
 
 /** InfluxDB integers are signed. The kernel's counters are unsigned, but never get this high in practice. */

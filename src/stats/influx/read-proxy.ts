@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import { sendToUnixSocket } from '../../base/http/client/unix-socket.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../base/http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
+import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { REQUEST_TIMEOUT_MS } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 

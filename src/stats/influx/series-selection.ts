@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../base/messages/errors.ts'
-import { SAMPLE_INTERVALS_MS } from '../definitions/samples.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { SAMPLE_INTERVALS_MS } from '../../protocol/stats/samples.ts'
 import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
 import type { InfluxClient } from './client.ts'
 import { decodeTagValue } from './line-protocol.ts'

@@ -1,6 +1,6 @@
 import { NewerFormatError, requireSupportedVersion } from '../../base/platform/storage-format.ts'
-import { INTERFACE_COUNTERS } from '../definitions/counter-increases.ts'
-import type { StatsStreamEntry } from '../definitions/samples.ts'
+import { INTERFACE_COUNTERS } from '../../protocol/stats/counter-increases.ts'
+import type { StatsStreamEntry } from '../../protocol/stats/samples.ts'
 import type { GaugeStore } from '../gauge-store.ts'
 import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries, StatsCheckpoint, StatsStore } from '../store.ts'

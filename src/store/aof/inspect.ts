@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { listDirectory, openUntrustedFile, useAndClose } from '../../base/platform/files.ts'
-import type { DataDamage } from '../../cluster/definitions/data-version.ts'
+import type { DataDamage } from '../../protocol/cluster/data-version.ts'
 import {
   AOF_MANIFEST,
   formatIncrementName,

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { openUntrustedFile } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import type { DataVersion } from '../../cluster/definitions/data-version.ts'
+import type { DataVersion } from '../../protocol/cluster/data-version.ts'
 import { AofFlushError } from './flush-error.ts'
 import {
   AOF_MANIFEST,

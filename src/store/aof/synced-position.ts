@@ -19,7 +19,7 @@ import { crc32 } from 'node:zlib'
 import { z } from 'zod'
 import { openUntrustedFile, replaceFile, syncDirectory, useAndClose } from '../../base/platform/files.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
-import { type DataVersion, dataVersionSchema, isOlderData } from '../../cluster/definitions/data-version.ts'
+import { type DataVersion, dataVersionSchema, isOlderData } from '../../protocol/cluster/data-version.ts'
 import { isIncrement, parseSequence, readChunks, readUnlessDamaged } from './format.ts'
 
 export const SYNCED_POSITION_FILE = 'synced-position'

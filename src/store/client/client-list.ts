@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { AGENT_USER_PREFIX } from '../../access/definitions/agent-login.ts'
 import { stripBrackets } from '../../base/text/net/endpoint.ts'
+import { AGENT_USER_PREFIX } from '../../protocol/access/agent-login.ts'
 
 /** One entry of CLIENT LIST, from Redis or Sentinel. */
 export interface RedisClientInfo {

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 import type { Redis } from 'ioredis'
-import { validateWithSchema } from '../../base/messages/schemas.ts'
-import { type LuaFunctionReply, luaFunctionReplySchema } from '../../base/protocol/redis-replies.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
+import { type LuaFunctionReply, luaFunctionReplySchema } from '../../protocol/core/redis-replies.ts'
+import { validateWithSchema } from '../../protocol/values/schemas.ts'
 
 /**
  * How far the servers' disks have got. A write made at marker n is on disk once a value above n is reported.

@@ -2,7 +2,7 @@ import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { succeeds } from '../../base/attempt.ts'
 import { getPeerIssuerFingerprint } from '../../base/platform/net/tls-connect.ts'
-import { REDIS_CERT_SUBJECT } from '../../cluster/definitions/connection-stats.ts'
+import { REDIS_CERT_SUBJECT } from '../../protocol/cluster/connection-stats.ts'
 import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
 
 /** The server certificates that an agent has pinned. */
@@ -24,7 +24,7 @@ export interface DialOptions {
   readonly vrf?: string
   /** The source address; chosen by the system if omitted. */
   readonly localAddress?: string
-  /** Identifies the agent to the rate limiter (base/protocol/connection-name.ts). */
+  /** Identifies the agent to the rate limiter (protocol/core/connection-name.ts). */
   readonly name?: string
 }
 

@@ -1,6 +1,6 @@
-import { validateWithSchema } from '../../base/messages/schemas.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import { redisRoleReplySchema } from '../../base/protocol/redis-replies.ts'
+import { redisRoleReplySchema } from '../../protocol/core/redis-replies.ts'
+import { validateWithSchema } from '../../protocol/values/schemas.ts'
 import { isAccessDenied } from '../client/connection.ts'
 import type { ServerConnectionPool } from './server-connections.ts'
 import type { ServerNameResolver } from './server-names.ts'

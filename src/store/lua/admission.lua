@@ -4,7 +4,7 @@
 -- Assumed until an agent has reported its heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
 -- An agent counts as dead only after it has missed three heartbeats and been silent for at least this long
--- (base/protocol/heartbeat-timing.ts).
+-- (protocol/core/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
 -- retried for a minute can be evicted, and it expires after ten (settings/enrollment/schema.ts). Agents
@@ -20,10 +20,10 @@ local PENDING = DATA .. 'asking'
 local PENDING_COUNT = DATA .. 'asking-n'
 local OWNERS = DATA .. 'owners'
 local UNACCEPTED = DATA .. 'unaccepted'
--- The owner of a polled device's hostname (poller/definitions/poll-status.ts). No digest starts with it.
+-- The owner of a polled device's hostname (protocol/poller/poll-status.ts). No digest starts with it.
 local POLLED_OWNER = 'polled'
 
--- Returns the silence in ms after which an agent counts as dead (base/protocol/heartbeat-timing.ts).
+-- Returns the silence in ms after which an agent counts as dead (protocol/core/heartbeat-timing.ts).
 local function silence_threshold(heartbeat)
   return max(MIN_SILENCE_MS, 3 * (heartbeat or DEFAULT_HEARTBEAT_MS))
 end

@@ -11,7 +11,7 @@ local MAX_REASON_BYTES = 500
 -- Clock skew up to this limit is not corrected. Readers that display agent times use the same limit.
 local SKEW_LIMIT_MS = 5000
 local SKEW_JITTER_MS = 1000
--- See base/protocol/version.ts.
+-- See protocol/core/version.ts.
 local MIN_PROTOCOL = @MIN_PROTOCOL@
 
 -- Returns the correction for an agent's timestamps: its skew, if that exceeds the limit. Small jitter does
@@ -46,7 +46,7 @@ end
 
 -- Builds the reply to a hello or heartbeat. It includes the certificate pins set by netq_vouch (which an
 -- agent trusts only over TLS from a pinned server), the IDs of the clusters that this store belonged to
--- before, and the protocol version (base/protocol/version.ts).
+-- before, and the protocol version (protocol/core/version.ts).
 local function build_full_reply(last_seq, cluster)
   local reply = build_reply('OK', last_seq, cluster)
   reply[6] = cluster[4] or ''
@@ -176,14 +176,14 @@ local function refuse_outdated_agent(key, info_text, now)
     .. 'Upgrade netq on this node. Its changes stay in the spool until then')
 end
 
--- Returns a host's probe assignment (agent/definitions/probe-assignment.ts), or '' if it has this version.
+-- Returns a host's probe assignment (protocol/agent/probe-assignment.ts), or '' if it has this version.
 local function read_probe_assignment(host, version, cluster, is_unaccepted)
   local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
   local text = is_off and 'off' or not is_unaccepted and call('HGET', CONTROL .. 'probes', host) or 'none []'
   return match(text, '^%S+') == version and '' or text
 end
 
--- Returns the monitored addresses (agent/definitions/monitored-addresses.ts), or '' for this version.
+-- Returns the monitored addresses (protocol/agent/monitored-addresses.ts), or '' for this version.
 local function read_monitored_addresses(version, is_unaccepted)
   local fields = call('HMGET', CONTROL .. 'cluster', 'passive-loss', 'addresses-version')
   local current = fields[1] == 'off' and 'off' or not is_unaccepted and fields[2] or 'none'
@@ -194,7 +194,7 @@ end
 
 -- netq_beat host session agent-time info [probe-version address [addresses-version]]
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
--- (AgentReportedInfo in query/definitions/store-reader.ts). Returns the same reply as netq_hello. An agent
+-- (AgentReportedInfo in protocol/store/read-model.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
 -- addresses, for an agent that has sent their version. An unaccepted host gets no address in either.

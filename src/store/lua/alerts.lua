@@ -1,4 +1,4 @@
--- The alert engine's state (detect/alerts).
+-- The alert engine's state (alerts).
 
 -- netq_alerts revision new-revision next-id cursor status n [condition text]*n [table host key row]...
 -- Stores one step of the engine: its status, the conditions that changed (empty text deletes one), and the

@@ -1,4 +1,4 @@
--- The audit log (access/definitions/audit-events.ts). Called by cts-auth on the master.
+-- The audit log (protocol/access/audit-events.ts). Called by cts-auth on the master.
 
 local AUDIT_STATE = CONTROL .. 'audit-state'
 local AUDIT_SENDERS = CONTROL .. 'audit-senders'

@@ -1,4 +1,4 @@
--- The baseline: what has worked, and so is expected to (detect/definitions/baseline.ts).
+-- The baseline: what has worked, and so is expected to (protocol/checks/baseline.ts).
 
 -- A larger edit is logged as several entries. A restore sends each as one argument, which Redis limits.
 local MAX_ENTRY_BYTES = 1048576

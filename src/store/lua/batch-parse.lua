@@ -1,7 +1,7 @@
 -- Parses the lines of a batch. src/store/lua/README.md describes the format.
 
 local MAX_LINES = 1000
--- Must match base/protocol/batch.ts.
+-- Must match protocol/core/batch.ts.
 local MAX_KEY_BYTES = 1024
 -- The most batches that one gap may skip: one per second for thirty years. Without a limit, a client that
 -- briefly held a hostname could use up all sequence numbers and lock out the real agent for good.
@@ -20,7 +20,7 @@ local function parse_other_line(payload, at, stop)
     if not tbl or #tbl > MAX_TABLE_NAME_BYTES or #key > MAX_KEY_BYTES then return nil, 'has an invalid table name or key' end
     return op, tbl, key
   elseif op == 'A' then
-    -- The rule for names must match isSampleInterfaceName in stats/definitions/samples.ts.
+    -- The rule for names must match isSampleInterfaceName in protocol/stats/samples.ts.
     local key, row = match(line, '^A\tinterface%-stats\t([!-~][ -~]*)\t({["%w_:,]*})$')
     if not key or #key > 128 or byte(key, -1) == 32 or #row > MAX_SAMPLE_BYTES
       or not is_json(row) then

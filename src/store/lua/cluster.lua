@@ -2,7 +2,7 @@
 
 -- The version of the key layout (store/migrations).
 local FORMAT_VERSION = '@FORMAT@'
--- The field and initial value of each setting in settings/framework/scalar-settings.ts.
+-- The field and initial value of each setting in settings/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...

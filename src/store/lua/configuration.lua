@@ -20,7 +20,7 @@ local function is_unchanged(guard)
 end
 
 -- netq_configure edit
--- Writes all records of an edit (settings/framework/configuration-edit.ts), or none: Redis cannot roll back,
+-- Writes all records of an edit (settings/configuration-edit.ts), or none: Redis cannot roll back,
 -- so every precondition is checked first. Returns the number of records that were stored before, and a list:
 -- OK or the refusal, then the names of the devices that are held or in the way.
 register_for_servers('netq_configure', function(_, args)

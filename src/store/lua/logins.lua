@@ -3,7 +3,7 @@
 local LOGINS = DATA .. 'logins'
 local REVOKED = CONTROL .. 'revoked'
 local DEPARTED = CONTROL .. 'departed'
--- The owner of a hostname whose agent was revoked (access/definitions/agent-login.ts). No digest starts with
+-- The owner of a hostname whose agent was revoked (protocol/access/agent-login.ts). No digest starts with
 -- it.
 local REVOKED_OWNER = 'revoked'
 

@@ -15,7 +15,7 @@ local function find_loss_start(writer, changed)
   return started and started > 0 and max(0, min(started + writer.shift, changed)) or changed
 end
 
--- Adds a loss to the host's list (base/protocol/lost-changes.ts), unless the last one is still open.
+-- Adds a loss to the host's list (protocol/core/lost-changes.ts), unless the last one is still open.
 local function record_loss(writer, line, changed)
   local losses = decode(call('HGET', writer.key, 'lost') or '[]')
   if losses[1] and not losses[#losses].repairedAt then return end

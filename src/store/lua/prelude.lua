@@ -76,7 +76,7 @@
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
 |                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
 |                          |        | drill                 | 1 while the store holds a restore drill
-|                          |        | <setting>             | a scalar setting (settings/framework/scalar-settings.ts)
+|                          |        | <setting>             | a scalar setting (settings/scalar-settings.ts)
 |                          |        | <setting>-chosen      | 1 once an operator has set it
 | CONTROL events           | STREAM | from to epoch why     | a change of master
 |                          |        | last                  | the heartbeat before it
@@ -86,14 +86,14 @@
 | CONTROL baseline         | HASH   | revision <row key>    | what is expected to work, as JSON (netq_baseline)
 | CONTROL alerting         | HASH   | revision next-id      | the alert engine's checkpoint (netq_alerts)
 |                          |        | cursor status         | its position in the log, and its status as JSON
-|                          |        | duty                  | who evaluates alerts (detect/definitions/alerts/duties.ts)
+|                          |        | duty                  | who evaluates alerts (protocol/alerts/duties.ts)
 |                          |        | pulse <ip>            | changes while that server's notifier holds a duty
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
 | CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
 |                          |        | <integration> backlog | what it still has to send before that, as JSON
-|                          |        | <integration> duty    | who delivers to it (detect/definitions/alerts/duties.ts)
-| CONTROL notifications    | STREAM | n                     | a delivery record (notifier/definitions/notifications.ts)
-| CONTROL audit:<category> | STREAM | e                     | an audit entry (access/definitions/audit-events.ts)
+|                          |        | <integration> duty    | who delivers to it (protocol/alerts/duties.ts)
+| CONTROL notifications    | STREAM | n                     | a delivery record (protocol/alerts/notifications.ts)
+| CONTROL audit:<category> | STREAM | e                     | an audit entry (protocol/access/audit-events.ts)
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
 | CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
 |                          |        | cursor:<category>     | the last entry that was forwarded
@@ -101,7 +101,7 @@
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
 | CONTROL scalars-changed  | -      |                       | never stored: it exists only within announce_scalars
-| CONTROL limits           | HASH   | <limit>               | an operator's override (settings/limits/schema.ts)
+| CONTROL limits           | HASH   | <limit>               | an operator's override (protocol/values/limits.ts)
 | CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
 | CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
@@ -120,7 +120,7 @@
 | CONTROL intent           | HASH   | rules                 | the declared intent (settings/intent/schema.ts)
 | CONTROL labels           | HASH   | revision text         | the nodes' labels (settings/labels/schema.ts)
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
-| CONTROL probes           | HASH   | <host>                | its assignment (agent/definitions/probe-assignment.ts)
+| CONTROL probes           | HASH   | <host>                | its assignment (protocol/agent/probe-assignment.ts)
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
 | CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"
 | CONTROL server-agents    | HASH   | <fingerprint>         | "<ip> <its agent's SHA-1> <its token's SHA-1>"

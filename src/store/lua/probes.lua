@@ -1,7 +1,7 @@
 -- The agents' probe assignments and the monitored addresses. Called by cts-auth on the master.
 
 -- netq_assign_probes [host assignment]...
--- Replaces assignments (agent/definitions/probe-assignment.ts). Empty text deletes one. Does nothing if
+-- Replaces assignments (protocol/agent/probe-assignment.ts). Empty text deletes one. Does nothing if
 -- probes were turned off in the meantime.
 local function assign_probes(_, args)
   if call('HGET', CONTROL .. 'cluster', 'probes') ~= 'on' then return 'OK' end
@@ -13,7 +13,7 @@ local function assign_probes(_, args)
 end
 
 -- netq_publish_addresses version ranges
--- Replaces the monitored addresses (agent/definitions/monitored-addresses.ts).
+-- Replaces the monitored addresses (protocol/agent/monitored-addresses.ts).
 local function publish_addresses(_, args)
   call('HSET', CONTROL .. 'cluster', 'addresses-version', args[1], 'addresses', args[2])
   return 'OK'

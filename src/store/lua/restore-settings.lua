@@ -1,6 +1,6 @@
 -- What a restore (restore.lua) does with the settings.
 
--- The key and rule of each item in settings/framework/restore-rules.ts. A scalar setting also has its field,
+-- The key and rule of each item in settings/restore-rules.ts. A scalar setting also has its field,
 -- its default, and the value of a new cluster, which is empty for none.
 local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
 

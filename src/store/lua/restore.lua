@@ -1,4 +1,4 @@
--- Restores a backup. Called by cts-auth. settings/framework/restore-rules.ts declares what happens to each
+-- Restores a backup. Called by cts-auth. settings/restore-rules.ts declares what happens to each
 -- key, and cluster/backup/restore-plan.ts predicts it for the operator.
 
 -- Checks whether stream entry ID a is later than b.

@@ -1,4 +1,4 @@
--- Each host's latest samples (stats/definitions/samples.ts), read by store/read/latest-samples.ts.
+-- Each host's latest samples (protocol/stats/samples.ts), read by store/read/latest-samples.ts.
 --
 -- DATA samples:<host>  HASH  <kind>           "<time> <JSON>"; for interfaces "<time> <stream entry ID>..."
 --                            <kind>:time      that time alone, so that readers can poll for changes
@@ -11,7 +11,7 @@ local index_interface_sample
 -- The block keeps the other locals out of the library's chunk, for which Lua allows only 200.
 do
 local MAX_DOCUMENT_BYTES = { @DOCUMENT_BYTES@ }
--- An agent splits a sample into batches of this many interfaces (base/protocol/batch.ts).
+-- An agent splits a sample into batches of this many interfaces (protocol/core/batch.ts).
 local INTERFACES_PER_BATCH = 500
 local MAX_SAMPLE_PARTS = 4
 local MAX_PART_DELAY_MS = 1000

@@ -1,9 +1,9 @@
 /** Converts the members of open alerts from store format 1. */
 
-import type { AlertMember } from '../../detect/definitions/alerts/alert.ts'
-import type { AlertCondition } from '../../detect/definitions/alerts/condition.ts'
-import type { Diagnosis } from '../../detect/definitions/alerts/diagnosis.ts'
-import { listPossibleHostnames } from '../../detect/definitions/outages/outage-rows.ts'
+import type { AlertMember } from '../../protocol/alerts/alert.ts'
+import type { AlertCondition } from '../../protocol/alerts/condition.ts'
+import type { Diagnosis } from '../../protocol/alerts/diagnosis.ts'
+import { listPossibleHostnames } from '../../protocol/outages/outage-rows.ts'
 
 /** Format 1 stores an accepted member without an alert, and its alert's ID in `acceptedIn`. */
 export function migrateAlertMember(text: string): string {

@@ -6,7 +6,7 @@ import {
   type AlertMember,
   type StoredAlert,
   withAcknowledgment,
-} from '../../detect/definitions/alerts/alert.ts'
+} from '../../protocol/alerts/alert.ts'
 import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
 import { formatClusterField } from '../client/keys.ts'
 import type { StoreHandle } from '../client/local-connection.ts'

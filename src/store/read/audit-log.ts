@@ -1,10 +1,6 @@
-import {
-  AUDIT_CATEGORIES,
-  type AuditCategory,
-  type AuditEntry,
-} from '../../access/definitions/audit-events.ts'
-import type { AuditSyslog } from '../../settings/audit-syslog/schema.ts'
-import { type LimitOverrides, resolveLimits } from '../../settings/limits/schema.ts'
+import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../protocol/access/audit-events.ts'
+import type { AuditSyslog } from '../../protocol/access/audit-syslog.ts'
+import { type LimitOverrides, resolveLimits } from '../../protocol/values/limits.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readControlHash } from '../migrations/read.ts'
 

@@ -4,7 +4,7 @@ import {
   type DutyRecord,
   type DutyStatus,
   dutyRecordSchema,
-} from '../../detect/definitions/alerts/duties.ts'
+} from '../../protocol/alerts/duties.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { RedisInfo } from '../client/redis-info.ts'
 

@@ -1,4 +1,4 @@
-import type { RawStreamEntry } from '../../base/protocol/batch.ts'
+import type { RawStreamEntry } from '../../protocol/core/batch.ts'
 import {
   type DocumentKind,
   parseInterfaceSamples,
@@ -6,7 +6,7 @@ import {
   parseStatsEntry,
   type Sample,
   type SampleKind,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { runPipelined } from './table-scan.ts'
 

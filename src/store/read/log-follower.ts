@@ -1,4 +1,4 @@
-import type { ChangeLogEntry } from '../../base/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../protocol/core/batch.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { LogPage } from './log-reader.ts'
 import { ChangeLog, LogReader } from './log-reader.ts'

@@ -1,4 +1,4 @@
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../base/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../protocol/core/batch.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { AdaptivePageSize } from '../client/paging.ts'
 

@@ -1,6 +1,8 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { computeHeartbeatTimeoutMs } from '../../base/protocol/heartbeat-timing.ts'
-import type { AgentRecord } from '../../query/definitions/store-reader.ts'
+import { computeHeartbeatTimeoutMs } from '../../protocol/core/heartbeat-timing.ts'
+import { MisreadDetector } from '../../protocol/stats/misread-counters.ts'
+import { isSampleStale } from '../../protocol/stats/samples.ts'
+import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import type { MeasurementFeed, SampleFeed, TableFeed } from '../../settings/thresholds/events.ts'
 import {
   type HostMeasurements,
@@ -14,8 +16,6 @@ import {
   measureSensorStates,
   measureSensors,
 } from '../../settings/thresholds/measurements.ts'
-import { MisreadDetector } from '../../stats/definitions/misread-counters.ts'
-import { isSampleStale } from '../../stats/definitions/samples.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

@@ -1,5 +1,5 @@
-import { OUTAGE_SERIES, type OutageState } from '../../detect/definitions/outages/outage.ts'
-import { parseOutageRows } from '../../detect/definitions/outages/outage-rows.ts'
+import { OUTAGE_SERIES, type OutageState } from '../../protocol/outages/outage.ts'
+import { parseOutageRows } from '../../protocol/outages/outage-rows.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readAlertingStatus, scanObserved } from './alerts.ts'
 

@@ -2,7 +2,7 @@ import {
   type DeviceAssignment,
   type DeviceReach,
   POLLER_TIMEOUT_MS,
-} from '../../poller/definitions/poll-status.ts'
+} from '../../protocol/poller/poll-status.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** A poller that has reported to the master. Pollers report only while there are devices. */

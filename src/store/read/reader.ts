@@ -1,16 +1,16 @@
 import { z } from 'zod'
-import { parseQuotaReason } from '../../base/messages/quota-reasons.ts'
-import { nameListSchema } from '../../base/messages/schemas.ts'
-import { parseEntryTime } from '../../base/protocol/entry-id.ts'
-import { parseReportedLosses } from '../../base/protocol/lost-changes.ts'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import { isDefaultHostname } from '../../base/text/net/hostname.ts'
-import type { ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
-import { BASELINE_REVISION_KEY, type BaselineRows } from '../../detect/definitions/baseline.ts'
-import type { DeliveryRecord } from '../../notifier/definitions/notifications.ts'
-import { listSilenceEntries, type Silence, toSilence } from '../../notifier/definitions/silence.ts'
-import { pollStatusSchema } from '../../poller/definitions/poll-status.ts'
+import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
+import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
+import { BASELINE_REVISION_KEY, type BaselineRows } from '../../protocol/checks/baseline.ts'
+import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import { parseReportedLosses } from '../../protocol/core/lost-changes.ts'
+import { parseQuotaReason } from '../../protocol/messages/quota-reasons.ts'
+import { listSilenceEntries, type Silence, toSilence } from '../../protocol/notifier/silence.ts'
+import { pollStatusSchema } from '../../protocol/poller/poll-status.ts'
+import { addUncollectedTables } from '../../protocol/query/uncollected-tables.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -22,8 +22,8 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../query/definitions/store-reader.ts'
-import { addUncollectedTables } from '../../query/definitions/uncollected-tables.ts'
+} from '../../protocol/store/read-model.ts'
+import { nameListSchema } from '../../protocol/values/schemas.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'

@@ -1,9 +1,9 @@
-import { type QueryWarning, queryWarnings } from '../../base/messages/query-warnings.ts'
-import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../base/protocol/heartbeat-timing.ts'
-import { type ChangeLoss, OPEN_LOSS_END } from '../../base/protocol/lost-changes.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { StoreHealth } from '../../query/definitions/store-reader.ts'
+import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../protocol/core/heartbeat-timing.ts'
+import { type ChangeLoss, OPEN_LOSS_END } from '../../protocol/core/lost-changes.ts'
+import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import type { StoreHealth } from '../../protocol/store/read-model.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past' | 'isDrill'>
 

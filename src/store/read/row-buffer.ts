@@ -1,5 +1,5 @@
-import type { StoredRowText } from '../../base/protocol/batch.ts'
-import type { MissingRowsCallback } from '../../query/definitions/store-reader.ts'
+import type { StoredRowText } from '../../protocol/core/batch.ts'
+import type { MissingRowsCallback } from '../../protocol/store/read-model.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseStoredRow } from './stored-row.ts'
 

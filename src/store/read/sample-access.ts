@@ -1,10 +1,10 @@
-import { parseEntryTime } from '../../base/protocol/entry-id.ts'
+import { parseEntryTime } from '../../protocol/core/entry-id.ts'
 import {
   parseInterfaceSamples,
   parseStatsEntry,
   SAMPLE_INTERVALS_MS,
   type SampleKind,
-} from '../../stats/definitions/samples.ts'
+} from '../../protocol/stats/samples.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { AdaptivePageSize } from '../client/paging.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

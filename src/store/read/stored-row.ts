@@ -1,4 +1,4 @@
-import type { StoredRowText } from '../../base/protocol/batch.ts'
+import type { StoredRowText } from '../../protocol/core/batch.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 
 /**

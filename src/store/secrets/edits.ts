@@ -1,5 +1,5 @@
-import type { ConfigurationEdit } from '../../settings/framework/configuration-edit.ts'
-import type { SettingEdit, SettingKind } from '../../settings/framework/setting-writes.ts'
+import type { ConfigurationEdit } from '../../settings/configuration-edit.ts'
+import type { SettingEdit, SettingKind } from '../../settings/setting-writes.ts'
 import { encryptText } from './records.ts'
 
 /** Encrypts the secrets that an edit would store. Its preconditions already have the stored text. */

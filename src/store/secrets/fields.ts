@@ -1,7 +1,7 @@
 /** Where the stored settings have their secrets. Only those are encrypted, so the rest needs no key. */
 
-import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
 import { isJsonObject, parseJsonObject } from '../../base/text/parse/json.ts'
+import type { SecretOwner } from '../../protocol/messages/lost-secrets.ts'
 import { findLoginType } from '../../settings/devices/login-types.ts'
 import { LOST_SECRET } from '../../settings/framework/lost-secret.ts'
 import { listSecretKeys } from '../../settings/notifier/channel-types.ts'

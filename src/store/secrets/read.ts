@@ -1,4 +1,4 @@
-import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
+import type { SecretOwner } from '../../protocol/messages/lost-secrets.ts'
 import { readStoredHashes } from '../migrations/read.ts'
 import { SECRET_HASHES } from './fields.ts'
 import { listLostSecrets, type SecretStoreHandle } from './records.ts'

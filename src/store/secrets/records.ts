@@ -1,6 +1,6 @@
 /** Encrypts and decrypts the secrets within stored settings. `hash` names a control hash. */
 
-import type { SecretOwner } from '../../base/messages/lost-secrets.ts'
+import type { SecretOwner } from '../../protocol/messages/lost-secrets.ts'
 import { LOST_SECRET } from '../../settings/framework/lost-secret.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { ControlHashes } from '../migrations/migration.ts'

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { BaselineEdit } from '../../detect/definitions/baseline.ts'
+import type { BaselineEdit } from '../../protocol/checks/baseline.ts'
 import { explainMissingFunction } from './write.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
-import { POLLED_OWNER } from '../../poller/definitions/poll-status.ts'
+import { POLLED_OWNER } from '../../protocol/poller/poll-status.ts'
 import type { Credential } from '../../settings/devices/credential.ts'
 import { type Profiles, storedProfileSchema } from '../../settings/devices/profile.ts'
 import type { Device } from '../../settings/devices/schema.ts'

@@ -1,5 +1,5 @@
-import type { LoginEdit, LoginEditResult } from '../../access/definitions/agent-login.ts'
-import { formatServerHost } from '../../cluster/definitions/server-host.ts'
+import type { LoginEdit, LoginEditResult } from '../../protocol/access/agent-login.ts'
+import { formatServerHost } from '../../protocol/cluster/server-host.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** The SHA-256 of an agent's Redis password, and of its node's read key. */

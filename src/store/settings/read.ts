@@ -1,5 +1,5 @@
-import type { ValidationResult, ValidationStatus } from '../../detect/definitions/alerts/validation-result.ts'
-import { VALIDATION_KEY_PREFIX } from '../../detect/definitions/events/system-events.ts'
+import type { ValidationResult, ValidationStatus } from '../../protocol/alerts/validation-result.ts'
+import { VALIDATION_KEY_PREFIX } from '../../protocol/events/system-events.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import { type EnrollmentToken, enrollmentSetting } from '../../settings/enrollment/schema.ts'

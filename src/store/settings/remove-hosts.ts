@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { DecommissionPeerResponse } from '../../cluster/definitions/peer.ts'
+import type { DecommissionPeerResponse } from '../../protocol/cluster/peer.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
 /** Keys per SCAN call. Redis serves other clients between calls. */

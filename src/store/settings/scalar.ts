@@ -1,5 +1,5 @@
+import type { ReadAccessMode } from '../../protocol/values/read-access-modes.ts'
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import type { ReadAccessMode } from '../../settings/read-access/modes.ts'
 import { readAccessSetting } from '../../settings/read-access/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readControlField } from '../migrations/read.ts'

@@ -27,7 +27,7 @@ export interface CableBalance {
 
 /**
  * Whether a port receives what the other end of its cable sends. The servers write these rows, under the
- * receiving node (detect/cables). `since` is when the state began, in ms since the epoch.
+ * receiving node (alerts/cables). `since` is when the state began, in ms since the epoch.
  */
 export const cableBalanceTable: Table = {
   name: 'cable-balance',

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { HEALTH_PORT } from '../../../src/base/protocol/local-api.ts'
+import { HEALTH_PORT } from '../../../src/protocol/cluster/local-api.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { FakeNodes } from '../../support/fake-nodes.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'

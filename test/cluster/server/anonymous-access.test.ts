@@ -8,16 +8,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/base/protocol/local-api.ts'
-import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
 import { createHealthServer } from '../../../src/cluster/health/http.ts'
 import { createPeerServer } from '../../../src/cluster/peers/server.ts'
-import {
-  CONSOLE_PLAIN_PORT,
-  CONSOLE_PORT,
-  MANUAL_PATH,
-} from '../../../src/console/definitions/console-api.ts'
-import { REST_PATH_PREFIX } from '../../../src/query/definitions/routes.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/protocol/cluster/local-api.ts'
+import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT, MANUAL_PATH } from '../../../src/protocol/console/console-api.ts'
+import { REST_PATH_PREFIX } from '../../../src/protocol/query/routes.ts'
 import { WATCH_STREAM_ROUTE } from '../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../src/query/service/registry.ts'
@@ -132,7 +128,7 @@ test('9001 refuses every route', async () => {
 test('9002 refuses every query and route, except liveness and the static OpenAPI document', async () => {
   const paths = listPathsInSource(
     'query',
-    'base/protocol',
+    'protocol/core',
     ...['access', 'cluster', 'console', 'detect', 'notifier'].map((name) => `${name}/definitions`),
   )
   expect(paths).toEqual(expect.arrayContaining(['/v1/show', '/v1/latency', '/metrics']))

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
-import { EXIT_STATUS } from '../../../src/base/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../../src/protocol/messages/exit-status.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { type NetworkAgents, startNetworkAgents } from '../../support/network-agents.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { callAsAdmin } from '../../support/admin.ts'

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
-import type { AgentStatusFile } from '../../../src/base/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/protocol/cluster/local-api.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

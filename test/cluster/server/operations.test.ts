@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { VERSION } from '../../../src/version.ts'
+import { VERSION } from '../../../src/base/version.ts'
 import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { readPid } from '../../../lab/cluster/process-usage.ts'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { V2C_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import { CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/protocol/console/console-api.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { callDaemon } from '../../../src/base/http/client/rpc-client.ts'
 import { createSystemdNotifier } from '../../../src/base/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../src/base/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
-import { PEER_PORT } from '../../../src/cluster/definitions/peer.ts'
 import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
+import { callDaemon } from '../../../src/http/client/rpc-client.ts'
+import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
 import { connectAsAdmin } from '../../../src/store/client/admin-connection.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { readAuditLog } from '../../../src/store/read/audit-log.ts'
@@ -21,7 +21,7 @@ import { until } from '../../support/until.ts'
 async function loadWithNewSetting() {
   vi.resetModules()
   const { defineScalarSetting } = await import('../../../src/settings/framework/scalar-setting.ts')
-  const { SCALAR_SETTINGS } = await import('../../../src/settings/framework/scalar-settings.ts')
+  const { SCALAR_SETTINGS } = await import('../../../src/settings/scalar-settings.ts')
   SCALAR_SETTINGS.push(
     defineScalarSetting({
       name: 'night-mode',

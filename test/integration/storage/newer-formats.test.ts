@@ -13,7 +13,6 @@ import {
   readServiceSecrets,
   repairSecrets,
 } from '../../../src/base/config/secrets.ts'
-import { PinnedServerCertificates } from '../../../src/base/http/pinned-certificates.ts'
 import { ShutdownHooks } from '../../../src/base/platform/daemon/shutdown-hooks.ts'
 import type { InstallPaths } from '../../../src/base/platform/paths.ts'
 import { VERSIONED_FILES_BY_DAEMON } from '../../../src/base/platform/versioned-files.ts'
@@ -22,6 +21,7 @@ import { probeLocalServices } from '../../../src/cluster/control/observe/local-p
 import { ClusterState } from '../../../src/cluster/peers/cluster-state.ts'
 import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
+import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'
 import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'

@@ -17,10 +17,8 @@ import {
   readServiceSecrets,
   writeSecrets,
 } from '../../../src/base/config/secrets.ts'
-import { PinnedServerCertificates } from '../../../src/base/http/pinned-certificates.ts'
 import type { InstallPaths } from '../../../src/base/platform/paths.ts'
 import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/base/platform/storage-format.ts'
-import { parseStoredRowText } from '../../../src/base/protocol/batch.ts'
 import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import { parseIdentityFile } from '../../../src/cluster/backup/encryption.ts'
 import { stageHistoryRestore } from '../../../src/cluster/backup/history-restore-staging.ts'
@@ -31,16 +29,18 @@ import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../src/cluster/pki/service-certificates.ts'
 import { applyIncrementalBackup } from '../../../src/history/backup/full-and-incremental.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
+import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { DeliveryRecordBuffer } from '../../../src/notifier/dispatch/delivery-record-buffer.ts'
 import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
 import { decideSyncAction } from '../../../src/notifier/store/settings-sync.ts'
+import { parseStoredRowText } from '../../../src/protocol/core/batch.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { findNewestHistoryBackup, listStagedBackupFiles } from '../../../src/store/history-backup-layout.ts'
-import { migrateStore } from '../../../src/store/migrations/migrate-store.ts'
+import { migrateStore } from '../../../src/store/migrate-store.ts'
 import {
   createLog,
   createRoot,

@@ -6,8 +6,8 @@ import type { RowSink } from '../../../src/agent/pipeline-interfaces.ts'
 import type { SpoolOptions } from '../../../src/agent/spool/spool.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import type { Logger } from '../../../src/base/platform/log.ts'
-import type { Batch } from '../../../src/base/protocol/batch.ts'
 import type { LinuxTableDefinition } from '../../../src/collect/linux/core/linux-table.ts'
+import type { Batch } from '../../../src/protocol/core/batch.ts'
 
 /** Creates a temporary directory that is removed after the test. */
 export function createTempDir(): string {

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
-import { batchLineEncoders } from '../../../src/base/protocol/batch.ts'
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
+import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 
 export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']

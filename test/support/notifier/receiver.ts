@@ -1,8 +1,8 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import type { Notification } from '../../../src/notifier/channel.ts'
 import type { ChannelContext } from '../../../src/notifier/channels/integration-type.ts'
-import type { Notification } from '../../../src/notifier/channels/types.ts'
-import type { AlertDetails, Event } from '../../../src/notifier/definitions/notifications.ts'
+import type { AlertDetails, Event } from '../../../src/protocol/alerts/notifications.ts'
 
 /** Builds a test notification with an ID, time and port derived from `n`. */
 export function notification(n: number, event: Partial<Notification['event']> = {}): Notification {

@@ -3,14 +3,10 @@ import {
   type BaselineEdit,
   type BaselineEditReply,
   type BaselineRows,
-} from '../../../src/detect/definitions/baseline.ts'
+} from '../../../src/protocol/checks/baseline.ts'
+import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/protocol/store/read-model.ts'
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources, QueryParams } from '../../../src/query/core/handler.ts'
-import type {
-  AgentRecord,
-  AgentReportedInfo,
-  StoreHealth,
-} from '../../../src/query/definitions/store-reader.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
 import type { CableBalanceState } from '../../../src/tables/link/cable-balance.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'

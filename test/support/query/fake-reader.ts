@@ -1,11 +1,9 @@
-import { serverStatuses } from '../../../src/base/messages/server-status.ts'
-import type { ClusterView, QueryRequest } from '../../../src/base/protocol/local-api.ts'
-import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
-import type { ValidationStatus } from '../../../src/detect/definitions/alerts/validation-result.ts'
-import type { BaselineRows } from '../../../src/detect/definitions/baseline.ts'
-import type { PollStatus } from '../../../src/poller/definitions/poll-status.ts'
-import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
-import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import type { ValidationStatus } from '../../../src/protocol/alerts/validation-result.ts'
+import type { BaselineRows } from '../../../src/protocol/checks/baseline.ts'
+import type { ClusterView, QueryRequest } from '../../../src/protocol/cluster/local-api.ts'
+import { PROTOCOL_VERSION } from '../../../src/protocol/core/version.ts'
+import { serverStatuses } from '../../../src/protocol/messages/server-status.ts'
+import type { PollStatus } from '../../../src/protocol/poller/poll-status.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -16,7 +14,9 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/query/definitions/store-reader.ts'
+} from '../../../src/protocol/store/read-model.ts'
+import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'
 import type { CheckSuppression } from '../../../src/settings/suppressions/schema.ts'

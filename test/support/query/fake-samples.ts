@@ -1,5 +1,5 @@
-import { mapCounters } from '../../../src/stats/definitions/counter-increases.ts'
-import type { InterfaceSample, SampleKind } from '../../../src/stats/definitions/samples.ts'
+import { mapCounters } from '../../../src/protocol/stats/counter-increases.ts'
+import type { InterfaceSample, SampleKind } from '../../../src/protocol/stats/samples.ts'
 import type { LatestSample } from '../../../src/store/read/latest-samples.ts'
 import type { SampleAccess } from '../../../src/store/read/sample-access.ts'
 

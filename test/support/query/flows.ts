@@ -1,7 +1,7 @@
-import { reachabilityCheck } from '../../../src/detect/checks/reachability.ts'
+import { parseIntentFile } from '../../../src/admin/uploads/intent-file.ts'
+import { reachabilityCheck } from '../../../src/checks/reachability.ts'
 import { prepareComparison } from '../../../src/query/checks/compare-with-earlier.ts'
 import { runChecks } from '../../../src/query/checks/run.ts'
-import { parseIntentFile } from '../../../src/settings/intent/server/intent-file.ts'
 import { AlertPipeline } from '../notifier/alert-pipeline.ts'
 import { NOW, show } from './fake-reader.ts'
 

@@ -1,8 +1,4 @@
-import type {
-  AlertingStatus,
-  StoredAlert,
-  StoredCondition,
-} from '../../../src/detect/definitions/alerts/alert.ts'
+import type { AlertingStatus, StoredAlert, StoredCondition } from '../../../src/protocol/alerts/alert.ts'
 
 export const createCondition = (since: number, fields: Partial<StoredCondition> = {}): StoredCondition => ({
   key: 'bgp leaf01 swp51',

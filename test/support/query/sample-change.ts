@@ -1,4 +1,4 @@
-import type { PlannedChange } from '../../../src/detect/definitions/change-gate/change.ts'
+import type { PlannedChange } from '../../../src/protocol/change-gate/change.ts'
 import { ReportBuilder } from '../../../src/query/change-gate/report-builder.ts'
 
 /** A change that took a minute and passed, with one edit. */

@@ -1,5 +1,5 @@
-import { PROTOCOL_VERSION } from '../../../src/base/protocol/version.ts'
 import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
+import { PROTOCOL_VERSION } from '../../../src/protocol/core/version.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { HOUR, NOW, SECOND } from './fake-reader.ts'

@@ -1,8 +1,8 @@
 /** Collects the tables that its arguments name, once, and prints the collection with the scripts it ran. */
 import { LOCAL_NODE } from '../../../src/agent/sources/node-access.ts'
 import { readTableSource } from '../../../src/agent/sources/read-source.ts'
-import { SnapshotCollector } from '../../../src/agent/watch/nodes/snapshot-collector.ts'
 import { linuxTables } from '../../../src/collect/linux/index.ts'
+import { SnapshotCollector } from '../../../src/watch/nodes/snapshot-collector.ts'
 
 const tables = linuxTables.filter(({ name }) => process.argv.includes(name))
 const collection = await new SnapshotCollector().collect(tables)

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { RetransmissionSummary } from '../../../src/agent/sockets/retransmission-summary.ts'
+import { TCP_STATES, visitTcpSockets } from '../../../src/base/platform/native/tcp-sockets.ts'
 import {
   encodeMonitoredAddresses,
   parseMonitoredAddresses,
-} from '../../../src/agent/definitions/monitored-addresses.ts'
-import { RetransmissionSummary } from '../../../src/agent/sockets/retransmission-summary.ts'
-import { TCP_STATES, visitTcpSockets } from '../../../src/base/platform/native/tcp-sockets.ts'
+} from '../../../src/protocol/agent/monitored-addresses.ts'
 import { until } from '../../support/until.ts'
 
 const TARGETS = {

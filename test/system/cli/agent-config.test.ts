@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { createSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/base/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/base/platform/paths.ts'
-import type { AgentStatusFile } from '../../../src/base/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/protocol/cluster/local-api.ts'
 import { TestCheckout } from '../../support/cli/program.ts'
 
 let checkout: TestCheckout

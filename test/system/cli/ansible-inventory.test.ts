@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { formatLabels } from '../../../src/base/text/net/labels.ts'
-import { parseInventoryDevices } from '../../../src/settings/devices/cli/inventory-devices.ts'
+import { parseInventoryDevices } from '../../../src/cli/settings/device-files/inventory-devices.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import { startThresholdStore, type ThresholdStore } from '../../support/threshold-store.ts'
 

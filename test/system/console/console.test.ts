@@ -11,7 +11,7 @@ import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/f
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { goToPage, logIn } from '../../../lab/util/browser.ts'
 import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/base/platform/native/pam.ts'
-import { CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/protocol/console/console-api.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'

@@ -21,7 +21,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'v
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { findProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
-import { VERSION } from '../../../src/version.ts'
+import { VERSION } from '../../../src/base/version.ts'
 import { skip } from '../../setup/skip.ts'
 import { callTool, connectMcp } from '../../support/mcp.ts'
 import { until } from '../../support/until.ts'

@@ -7,7 +7,7 @@ import {
   INTERFACE_COUNTERS,
   type InterfaceCounter,
   sumCounterIncreases,
-} from '../../../src/stats/definitions/counter-increases.ts'
+} from '../../../src/protocol/stats/counter-increases.ts'
 import { InfluxClient } from '../../../src/stats/influx/client.ts'
 import { queryInterfaceUsage } from '../../../src/stats/influx/interface-usage-query.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'

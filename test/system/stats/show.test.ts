@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { queryWarnings } from '../../../src/base/messages/query-warnings.ts'
 import { formatSiUnits } from '../../../src/base/text/format/units.ts'
+import { queryWarnings } from '../../../src/protocol/messages/query-warnings.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'

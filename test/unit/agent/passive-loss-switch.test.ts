@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import {
-  encodeMonitoredAddresses,
-  PASSIVE_LOSS_OFF,
-} from '../../../src/agent/definitions/monitored-addresses.ts'
 import { PassiveLossSwitch } from '../../../src/agent/passive-loss-switch.ts'
 import { MasterClock } from '../../../src/agent/sample/master-clock.ts'
 import { PacketSampler } from '../../../src/agent/sample/packet-sampler.ts'
 import { PortMeter } from '../../../src/agent/sample/port-meter.ts'
-import { TICK_MS } from '../../../src/stats/definitions/packet-counts.ts'
+import {
+  encodeMonitoredAddresses,
+  PASSIVE_LOSS_OFF,
+} from '../../../src/protocol/agent/monitored-addresses.ts'
+import { TICK_MS } from '../../../src/protocol/stats/packet-counts.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
 
 beforeEach(() => void vi.useFakeTimers())

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { OverloadedError } from '../../../src/base/http/request-queue.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { ConsoleSessionCache } from '../../../src/console/sessions.ts'
+import { OverloadedError } from '../../../src/http/request-queue.ts'
 
 let root: string
 let ctsAuth: Server

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { type AlertsResponse, countAlerts } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type AlertsResponse, countAlerts } from '../../../src/protocol/alerts/api-alerts.ts'
 import {
   type AgentsResponse,
   evaluateNetwork,
   type VerdictInputs,
-} from '../../../src/detect/definitions/alerts/network-verdict.ts'
+} from '../../../src/protocol/alerts/network-verdict.ts'
 import { createAlert, createCondition, createEvaluation } from '../../support/api-alerts.ts'
 
 const pollAlerts = (overrides: Partial<AlertsResponse> = {}) => ({

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { evaluateCheck } from '../../../src/detect/check-engine/evaluate.ts'
-import { reachabilityCheck } from '../../../src/detect/checks/reachability.ts'
+import { evaluateCheck } from '../../../src/checks/engine/evaluate.ts'
+import { reachabilityCheck } from '../../../src/checks/reachability.ts'
 import { forEachTransition } from '../../../src/history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../../src/history/read/parsed-change.ts'
 import { selectReachabilityRows } from '../../../src/network/expectations/load-rows.ts'

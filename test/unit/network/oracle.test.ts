@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { evaluatePairs } from '../../../src/detect/reachability/forwarding-paths.ts'
-import { toEndpointKey } from '../../../src/detect/reachability/gateways.ts'
+import { evaluatePairs } from '../../../src/checks/reachability/forwarding-paths.ts'
+import { toEndpointKey } from '../../../src/checks/reachability/gateways.ts'
 import { createFailure } from '../../../src/network/analysis/failure.ts'
 import { assessImpact } from '../../../src/network/analysis/impact.ts'
 import { formatPort, PortMap } from '../../../src/network/analysis/port-map.ts'

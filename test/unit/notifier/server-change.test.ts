@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { MASTER_CHANGE_CAUSES } from '../../../src/base/messages/failover-causes.ts'
-import { decodeServerStatus } from '../../../src/base/messages/server-status.ts'
-import type { ClusterView } from '../../../src/base/protocol/local-api.ts'
-import { changeToEvent } from '../../../src/detect/definitions/events/events.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import {
   type ObservedClusterState,
   StatusChangeObserver,
 } from '../../../src/notifier/status-change-observer.ts'
+import type { ClusterView } from '../../../src/protocol/cluster/local-api.ts'
+import { changeToEvent } from '../../../src/protocol/events/events.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../src/protocol/messages/failover-causes.ts'
+import { decodeServerStatus } from '../../../src/protocol/messages/server-status.ts'
 import { agent, healthy, NOW } from '../../support/query/fake-reader.ts'
 
 const A = '10.0.0.5'

@@ -1,8 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { FPING_TOO_OLD } from '../../../src/agent/definitions/missing-tools.ts'
-import { decodeServerStatus } from '../../../src/base/messages/server-status.ts'
-import type { ClusterView } from '../../../src/base/protocol/local-api.ts'
-import { changeToEvent } from '../../../src/detect/definitions/events/events.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import {
@@ -11,6 +7,10 @@ import {
 } from '../../../src/notifier/status-change-observer.ts'
 import { WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
 import { findWriteProblem, getWriteOutageReason } from '../../../src/notifier/write-state.ts'
+import { FPING_TOO_OLD } from '../../../src/protocol/agent/missing-tools.ts'
+import type { ClusterView } from '../../../src/protocol/cluster/local-api.ts'
+import { changeToEvent } from '../../../src/protocol/events/events.ts'
+import { decodeServerStatus } from '../../../src/protocol/messages/server-status.ts'
 import { agent, healthy, NOW, polledDevice, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }

@@ -7,9 +7,9 @@ import {
 } from '../../../src/collect/driver.ts'
 import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
 import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
-import { AWAITING_FIRST_POLL } from '../../../src/poller/definitions/poll-status.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
 import { DeviceTables } from '../../../src/poller/device-tables.ts'
+import { AWAITING_FIRST_POLL } from '../../../src/protocol/poller/poll-status.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 

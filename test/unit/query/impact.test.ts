@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Clos } from '../../../bench/clos.ts'
-import type { Alert, StoredCondition } from '../../../src/detect/definitions/alerts/alert.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'
+import type { Alert, StoredCondition } from '../../../src/protocol/alerts/alert.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { MAX_ASSESSMENT_MS } from '../../../src/query/checks/impact-assessment.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'

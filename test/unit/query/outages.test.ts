@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { toNodeList } from '../../../src/detect/definitions/outages/node-list.ts'
-import { OUTAGE_SERIES, type OutageState } from '../../../src/detect/definitions/outages/outage.ts'
+import { toNodeList } from '../../../src/protocol/outages/node-list.ts'
+import { OUTAGE_SERIES, type OutageState } from '../../../src/protocol/outages/outage.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'

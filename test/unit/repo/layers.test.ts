@@ -20,60 +20,52 @@ const MODEL = under(
 const listModelBelow = (name: string) => MODEL.slice(0, MODEL.indexOf(`network/${name}`))
 const PATH_CHECKS = under('detect', 'check-engine', 'reachability')
 const CHECKS = [...PATH_CHECKS, ...under('detect', 'redundancy', 'flows', 'checks')]
-const CLUSTER = [...under('cluster', 'peers', 'pki', 'redis', 'backup'), 'access/ratelimit']
+const CLUSTER = [...under('cluster', 'peers', 'pki', 'redis', 'backup'), 'cluster/ratelimit']
 
 /** The layers that each layer may import, besides itself. `findLayer` gives the layer of a file. */
 const allowedImports: Record<string, readonly string[]> = {
-  query: [...DAEMON, ...MODEL, ...CHECKS, 'detect/monitor', 'history', 'stats', 'base/grammar', 'base/http'],
-  console: [...PURE, 'cli', 'base/http', 'base/platform'],
-  'cli/mcp': [...PURE, 'cli', 'base/grammar', 'base/platform'],
+  query: [...DAEMON, ...MODEL, ...CHECKS, 'checks/monitor', 'history', 'stats', 'protocol/grammar', 'http'],
+  console: [...PURE, 'cli', 'http', 'base/platform'],
+  'cli/mcp': [...PURE, 'cli', 'protocol/grammar', 'base/platform'],
   cli: [...PURE, 'settings/cli', ...under('base', 'grammar', 'http', 'config', 'platform')],
   'settings/cli': [...PURE, 'cli', ...under('base', 'grammar', 'config', 'platform')],
   'app/container': [...PURE, 'cluster/upgrade', ...under('base', 'http', 'config', 'platform')],
 
-  api: [
-    ...DAEMON,
-    ...CLUSTER,
-    'settings/server',
-    'cluster/control',
-    'access/audit',
-    'access/auth',
-    'base/http',
-  ],
+  api: [...DAEMON, ...CLUSTER, 'settings/server', 'cluster/control', 'access/audit', 'access/auth', 'http'],
   'settings/server': [
     ...[...DAEMON, ...CLUSTER, 'api', 'cluster/control'],
-    ...['access/audit', 'access/auth', 'notifier', 'base/http', 'base/grammar'],
+    ...['access/audit', 'access/auth', 'notifier', 'http', 'protocol/grammar'],
   ],
-  'cluster/control': [...DAEMON, ...CLUSTER, 'base/http'],
-  'cluster/peers': [...PURE, 'cluster/pki', 'cluster/redis', 'base/http', 'base/platform'],
-  'cluster/pki': [...PURE, 'cluster/redis', 'base/http', 'base/platform'],
+  'cluster/control': [...DAEMON, ...CLUSTER, 'http'],
+  'cluster/peers': [...PURE, 'cluster/pki', 'cluster/redis', 'http', 'base/platform'],
+  'cluster/pki': [...PURE, 'cluster/redis', 'http', 'base/platform'],
   'cluster/redis': DAEMON,
   'cluster/backup': DAEMON,
-  'cluster/health': [...PURE, 'store', 'base/http', 'base/platform'],
-  'cluster/upgrade': [...PURE, 'store', 'base/http', 'base/platform'],
+  'cluster/health': [...PURE, 'store', 'http', 'base/platform'],
+  'cluster/upgrade': [...PURE, 'store', 'http', 'base/platform'],
   'cluster/probes': [...PURE, 'store'],
   'cluster/pollers': [...PURE, 'store', 'base/platform'],
   'cluster/hosts': [...PURE, 'network/graph', 'network/expectations', 'store'],
   'cluster/support': ['definitions', 'store', ...under('base', 'http', 'config', 'platform')],
-  'access/auth': [...PURE, 'access/audit', 'base/http', 'base/platform'],
+  'access/auth': [...PURE, 'access/audit', 'http', 'base/platform'],
   'access/audit': [...DAEMON, 'notifier'],
   'access/logins': [...DAEMON, 'cluster/redis'],
-  'access/ratelimit': [...DAEMON, 'cluster/redis', 'base/http'],
+  'cluster/ratelimit': [...DAEMON, 'cluster/redis', 'http'],
 
-  alerting: [...DAEMON, 'notifier', 'network/cabling', 'base/http'],
-  'detect/monitor': [...PURE, ...MODEL, ...CHECKS, 'store'],
-  'detect/checks': [...PURE, ...MODEL, ...CHECKS, 'history', 'store'],
-  'detect/flows': [...PURE, ...MODEL, ...PATH_CHECKS],
-  'detect/redundancy': ['base/text', 'tables', ...MODEL, ...PATH_CHECKS],
-  'detect/reachability': [...PURE, ...MODEL, 'detect/check-engine'],
-  'detect/check-engine': [...PURE, ...MODEL, 'history'],
+  alerting: [...DAEMON, 'notifier', 'network/cabling', 'http'],
+  'checks/monitor': [...PURE, ...MODEL, ...CHECKS, 'store'],
+  checks: [...PURE, ...MODEL, ...CHECKS, 'history', 'store'],
+  'checks/flows': [...PURE, ...MODEL, ...PATH_CHECKS],
+  'checks/redundancy': ['base/text', 'tables', ...MODEL, ...PATH_CHECKS],
+  'checks/reachability': [...PURE, ...MODEL, 'checks/engine'],
+  'checks/engine': [...PURE, ...MODEL, 'history'],
 
-  notifier: [...DAEMON, 'base/http'],
-  history: [...DAEMON, 'base/http'],
-  stats: [...DAEMON, 'base/http'],
-  'agent/watch': [...DAEMON, 'agent', 'collect', 'cli', 'base/http'],
-  poller: [...DAEMON, 'agent', 'collect', 'base/http'],
-  agent: [...DAEMON, 'collect', 'base/http'],
+  notifier: [...DAEMON, 'http'],
+  history: [...DAEMON, 'http'],
+  stats: [...DAEMON, 'http'],
+  watch: [...DAEMON, 'agent', 'collect', 'cli', 'http'],
+  poller: [...DAEMON, 'agent', 'collect', 'http'],
+  agent: [...DAEMON, 'collect', 'http'],
   collect: [...PURE, 'base/platform'],
 
   'network/analysis': [...PURE, ...listModelBelow('analysis')],
@@ -91,8 +83,8 @@ const allowedImports: Record<string, readonly string[]> = {
   'settings/shared': [...PURE, 'base/config'],
   definitions: PURE,
   tables: ['base/text'],
-  'base/http': ['definitions', 'base/platform', 'base/text'],
-  'base/grammar': ['tables', 'base/text'],
+  http: ['definitions', 'base/platform', 'base/text'],
+  'protocol/grammar': ['tables', 'base/text'],
   'base/config': ['base/platform', 'base/text'],
   'base/platform': ['base/text'],
   'base/text': [],
@@ -240,13 +232,13 @@ describe('single responsibility', () => {
     const asking = commands.filter((file) =>
       /\.pollPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
     )
-    expect(asking).toEqual(['src/cluster/api/core/cluster-poll.ts'])
+    expect(asking).toEqual(['src/admin/core/cluster-poll.ts'])
   })
 
   it('the message catalogs do not import the wire protocols', () => {
     const protocols = /\/protocol\/|\/definitions\/(?!(engine|blocked-paths)\.ts$)/
     const upward = imports.filter(
-      ({ from, to }) => from.startsWith('src/base/messages/') && protocols.test(to),
+      ({ from, to }) => from.startsWith('src/protocol/messages/') && protocols.test(to),
     )
     expect(upward.map(({ where }) => where)).toEqual([])
   })

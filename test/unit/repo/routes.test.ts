@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fastify } from 'fastify'
 import { expect, it } from 'vitest'
-import { requireDeclarations, serveRoute } from '../../../src/base/http/serve-route.ts'
+import { requireDeclarations, serveRoute } from '../../../src/http/serve-route.ts'
 
 const root = resolve(import.meta.dirname, '../../..')
 

@@ -25,7 +25,7 @@ const HTTP_CLIENT = new RegExp(
 )
 
 test('the daemons send HTTP requests through one function', () => {
-  expect(listMatching(HTTP_CLIENT)).toEqual(endingIn('base/http/client/request.ts'))
+  expect(listMatching(HTTP_CLIENT)).toEqual(endingIn('http/client/request.ts'))
 })
 
 test("only the CLI writes HTTP requests by hand, and no daemon's own code uses its client", () => {

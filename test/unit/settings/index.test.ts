@@ -23,7 +23,7 @@ it.each([
   ['errors.ts', 'Errors'],
   ['command-results.ts', 'Results'],
 ])('no setting repeats a code of %s or of another setting', async (catalogFile, suffix) => {
-  const catalogSource = readRepoFile(`src/base/messages/${catalogFile}`)
+  const catalogSource = readRepoFile(`src/protocol/messages/${catalogFile}`)
   const codes = [...catalogSource.matchAll(/^ {2}'?([a-z-]+)'?: \w+\(/gm)].map((match) => match[1])
   for (const name of SETTING_DIRECTORIES) {
     if (!readdirSync(join(directory, name)).includes('messages.ts')) continue

@@ -1,23 +1,23 @@
 import { expect } from 'vitest'
 import type { z } from 'zod'
-import { changeBlockers, waitReasons } from '../../../src/base/messages/change-blockers.ts'
-import { commandResults } from '../../../src/base/messages/command-results.ts'
-import { controllerReasons } from '../../../src/base/messages/controller-reasons.ts'
-import { problemToExitStatus } from '../../../src/base/messages/error-http.ts'
-import { apiErrors, errorCodeToHttpStatus } from '../../../src/base/messages/errors.ts'
-import { healthReasons } from '../../../src/base/messages/health-reasons.ts'
-import { createProblem } from '../../../src/base/messages/problem.ts'
-import { progressSteps } from '../../../src/base/messages/progress.ts'
-import { queryWarnings } from '../../../src/base/messages/query-warnings.ts'
-import { quotaReasons } from '../../../src/base/messages/quota-reasons.ts'
-import { securityFindings } from '../../../src/base/messages/security-findings.ts'
-import { serverStatuses } from '../../../src/base/messages/server-status.ts'
-import { unreachableReasons } from '../../../src/base/messages/unreachable-reasons.ts'
+import { securityFindings } from '../../../src/admin/access/security-findings.ts'
 import {
   dropReasons,
   pathWarnings,
   untraceableReasons,
 } from '../../../src/network/forwarding/path-outcomes.ts'
+import { changeBlockers, waitReasons } from '../../../src/protocol/messages/change-blockers.ts'
+import { commandResults } from '../../../src/protocol/messages/command-results.ts'
+import { controllerReasons } from '../../../src/protocol/messages/controller-reasons.ts'
+import { problemToExitStatus } from '../../../src/protocol/messages/error-http.ts'
+import { apiErrors, errorCodeToHttpStatus } from '../../../src/protocol/messages/errors.ts'
+import { healthReasons } from '../../../src/protocol/messages/health-reasons.ts'
+import { createProblem } from '../../../src/protocol/messages/problem.ts'
+import { progressSteps } from '../../../src/protocol/messages/progress.ts'
+import { queryWarnings } from '../../../src/protocol/messages/query-warnings.ts'
+import { quotaReasons } from '../../../src/protocol/messages/quota-reasons.ts'
+import { serverStatuses } from '../../../src/protocol/messages/server-status.ts'
+import { unreachableReasons } from '../../../src/protocol/messages/unreachable-reasons.ts'
 import { listCodeSchemas, listListenerCodes, readProductSource } from '../../support/catalogs.ts'
 
 /** The keys are the names in contract.txt. */

@@ -1,10 +1,10 @@
-import type { GrammarNode } from '../../../src/base/grammar/grammar.ts'
-import { EXIT_STATUS } from '../../../src/base/messages/exit-status.ts'
-import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getCommandGrammar } from '../../../src/cli/core/command.ts'
+import { demoCommand } from '../../../src/cli/core/demo.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
-import { CLUSTER_HEALTH_STATES } from '../../../src/cluster/definitions/health.ts'
+import { CLUSTER_HEALTH_STATES } from '../../../src/protocol/cluster/health.ts'
+import type { GrammarNode } from '../../../src/protocol/grammar/grammar.ts'
+import { EXIT_STATUS } from '../../../src/protocol/messages/exit-status.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = [

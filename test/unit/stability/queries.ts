@@ -1,6 +1,6 @@
 import type { OpenApiDocument, OpenApiOperation, OpenApiSchema } from '../../../scripts/docs/rest-api.ts'
-import type { QueryRequest } from '../../../src/base/protocol/local-api.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/console/definitions/console-api.ts'
+import type { QueryRequest } from '../../../src/protocol/cluster/local-api.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/protocol/console/console-api.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'

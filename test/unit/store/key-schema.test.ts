@@ -1,8 +1,8 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { STORED_SETTINGS } from '../../../src/settings/framework/registry.ts'
-import { SCALAR_SETTINGS } from '../../../src/settings/framework/scalar-settings.ts'
+import { STORED_SETTINGS } from '../../../src/settings/registry.ts'
+import { SCALAR_SETTINGS } from '../../../src/settings/scalar-settings.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 
 const directory = join(import.meta.dirname, '../../../src/store/lua')

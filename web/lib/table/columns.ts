@@ -1,9 +1,9 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/console/definitions/console-api.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/protocol/console/console-api.ts'
 import type {
   FieldAnnotations,
   ListAnnotations,
   ResultColumn,
-} from '../../../src/query/definitions/column-annotations.ts'
+} from '../../../src/protocol/query/column-annotations.ts'
 import { getDisplayValue } from '../display-value.ts'
 import { humanizeField, rewordTitle } from './labels.ts'
 

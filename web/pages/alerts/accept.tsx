@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
-import { type ApiAlert, isFiring } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, isFiring } from '../../../src/protocol/alerts/api-alerts.ts'
+import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { useMayOperate } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { type ApiAlert, isFiring } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, isFiring } from '../../../src/protocol/alerts/api-alerts.ts'
 import { useMayOperate } from '../../lib/api.ts'
 import { runAdminAction } from '../../lib/command-client.ts'
 import { useLocation } from '../../lib/router.ts'

@@ -9,9 +9,9 @@ import {
   isOutdated,
   isSevere,
   listDoubts,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { formatWaits } from '../../../src/detect/definitions/alerts/waits.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+} from '../../../src/protocol/alerts/api-alerts.ts'
+import { formatWaits } from '../../../src/protocol/alerts/waits.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { Age } from '../../components/age.tsx'
 import { AlertFacts, getAlertLevel } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'

@@ -1,9 +1,5 @@
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
-import {
-  type ApiAlert,
-  type ApiCondition,
-  isAboutNode,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, type ApiCondition, isAboutNode } from '../../../src/protocol/alerts/api-alerts.ts'
 
 /** The change behind an alert precedes it by up to a poll of the agent and a round of checks. */
 const LEAD_MS = 60_000

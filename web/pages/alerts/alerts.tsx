@@ -4,7 +4,7 @@ import {
   isFullyEvaluated,
   isOpen,
   isOutdated,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+} from '../../../src/protocol/alerts/api-alerts.ts'
 import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'

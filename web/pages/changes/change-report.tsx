@@ -1,13 +1,13 @@
-import type { ChangeJson } from '../../../src/detect/definitions/change-gate/change.ts'
+import type { ChangeJson } from '../../../src/protocol/change-gate/change.ts'
 import {
   formatFindingDetail,
   formatHeadline,
   formatSectionCounts,
   listChangeFacts,
   listReportParts,
-} from '../../../src/detect/definitions/change-gate/format.ts'
-import type { GateFinding } from '../../../src/detect/definitions/change-gate/report.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+} from '../../../src/protocol/change-gate/format.ts'
+import type { GateFinding } from '../../../src/protocol/change-gate/report.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { HostLink, LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'

@@ -1,10 +1,10 @@
-import { isSsoUser } from '../../../src/access/definitions/roles.ts'
 import type {
   AdminAction,
   ConsoleClusterStatus,
   ConsoleServerStatus,
   ConsoleSession,
-} from '../../../src/console/definitions/console-api.ts'
+} from '../../../src/protocol/console/console-api.ts'
+import { isSsoUser } from '../../../src/protocol/values/roles.ts'
 import { TEST_CHANNEL_ACTION } from '../../../src/settings/notifier/forms.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { createSilenceAction } from '../../components/node-silences.tsx'

@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks'
-import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
-import { consoleClusterRoute } from '../../../src/console/definitions/routes.ts'
+import type { ConsoleClusterStatus } from '../../../src/protocol/console/console-api.ts'
+import { consoleClusterRoute } from '../../../src/protocol/console/routes.ts'
 import { rememberPeerServers, type StatusLevel } from '../../components/common.tsx'
 import { type PollState, usePolling } from '../../lib/api.ts'
 

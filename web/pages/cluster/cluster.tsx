@@ -2,12 +2,9 @@ import { useRef, useState } from 'preact/hooks'
 import { formatAge } from '../../../src/base/text/format/duration.ts'
 import { formatBytes } from '../../../src/base/text/format/units.ts'
 import { formatEndpoint } from '../../../src/base/text/net/endpoint.ts'
-import type {
-  ConsoleClusterStatus,
-  ConsoleServerStatus,
-} from '../../../src/console/definitions/console-api.ts'
-import { type AdminAction, CONSOLE_PORT } from '../../../src/console/definitions/console-api.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/protocol/console/console-api.ts'
+import { type AdminAction, CONSOLE_PORT } from '../../../src/protocol/console/console-api.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import { ApprovalNotice } from '../../components/approval-notice.tsx'

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'

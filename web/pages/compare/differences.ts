@@ -1,7 +1,7 @@
 /** Sorts the rows of the `diff` query into sections, and folds those that are noise. */
 
 import { subtractList } from '../../../src/base/text/parse/subtract-list.ts'
-import { isAgingEntry, isDynamicRoute } from '../../../src/query/definitions/routine-changes.ts'
+import { isAgingEntry, isDynamicRoute } from '../../../src/protocol/query/routine-changes.ts'
 import { isDate } from '../../lib/table/value-text.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from '../../lib/time-text.ts'
 

@@ -1,5 +1,5 @@
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { type FetchState, useFetch } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams } from '../../lib/router.ts'

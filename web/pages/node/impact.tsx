@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import {
   LoadingIndicator,
   PageLink,

@@ -1,7 +1,7 @@
 /* Places a node's alerts and changes on the time axis of a chart. Times are in epoch seconds. */
 
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
-import { type ApiAlert, isSevere } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type ApiAlert, isSevere } from '../../../src/protocol/alerts/api-alerts.ts'
 import type { StepGrid } from './series.ts'
 
 /** A change stands for the similar ones just before it, and its effects follow. */

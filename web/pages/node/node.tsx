@@ -1,5 +1,5 @@
 import { normalizeHostname } from '../../../src/base/text/net/hostname.ts'
-import { isOpen } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { isOpen } from '../../../src/protocol/alerts/api-alerts.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { NodeSilences } from '../../components/node-silences.tsx'

@@ -5,7 +5,7 @@ import {
   involvesHost,
   isOpen,
   listDoubts,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+} from '../../../src/protocol/alerts/api-alerts.ts'
 import { AlertList } from '../../components/alert-list.tsx'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'

@@ -2,7 +2,7 @@ import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
 
 type Row = Readonly<Record<string, unknown>>
 
-/** The agents' intervals, from src/stats/definitions/samples.ts, which needs Node's types. */
+/** The agents' intervals, from src/protocol/stats/samples.ts, which needs Node's types. */
 export const POLL_INTERVALS_MS = { interfaces: 15_000, resources: 15_000, optics: 60_000 }
 
 export interface ChartRange {

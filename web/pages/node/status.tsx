@@ -1,11 +1,6 @@
 import { useState } from 'preact/hooks'
-import {
-  isFullyEvaluated,
-  isOpen,
-  isOutdated,
-  listDoubts,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../../../src/protocol/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { Age } from '../../components/age.tsx'
 import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'

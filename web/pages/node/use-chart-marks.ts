@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { type AlertsResponse, listDoubts } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type AlertsResponse, listDoubts } from '../../../src/protocol/alerts/api-alerts.ts'
 import type { KeyChangesResponse } from '../../components/key-changes.tsx'
 import type { PollState } from '../../lib/api.ts'
 import { toRangeParams, useLocation } from '../../lib/router.ts'

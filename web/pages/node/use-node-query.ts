@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import type { PollState } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'

@@ -4,8 +4,8 @@ import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
 import { formatLabels } from '../../../src/base/text/net/labels.ts'
 import { createNodeMatcher, isLabelSelector } from '../../../src/base/text/net/node-selector.ts'
 import { compileTextSearch } from '../../../src/base/text/net/typed-address.ts'
-import type { ApiAlert } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import type { NodeRecord } from '../../../src/query/definitions/nodes.ts'
+import type { ApiAlert } from '../../../src/protocol/alerts/api-alerts.ts'
+import type { NodeRecord } from '../../../src/protocol/query/nodes.ts'
 import {
   type Evidence,
   evaluateHealth,

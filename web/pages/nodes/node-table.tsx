@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { formatAge } from '../../../src/base/text/format/duration.ts'
-import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
 import { Age } from '../../components/age.tsx'
 import { getAlertLevel } from '../../components/alert-list.tsx'
 import { HostLink, PageLink, StatusBadge } from '../../components/common.tsx'

@@ -1,5 +1,5 @@
-import type { GapJson, OutageJson } from '../../../src/detect/definitions/outages/outage-json.ts'
-import { formatGapNodes, type TimeFormatter } from '../../../src/detect/definitions/outages/outage-text.ts'
+import type { GapJson, OutageJson } from '../../../src/protocol/outages/outage-json.ts'
+import { formatGapNodes, type TimeFormatter } from '../../../src/protocol/outages/outage-text.ts'
 import { StatusIcon } from '../../components/common.tsx'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { formatAbsoluteTime, useTimeZone } from '../../lib/time.ts'

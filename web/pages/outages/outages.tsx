@@ -5,8 +5,8 @@ import {
   formatGapNodes,
   formatLength,
   formatStart,
-} from '../../../src/detect/definitions/outages/outage-text.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+} from '../../../src/protocol/outages/outage-text.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { Select } from '../../components/select.tsx'
 import { SpanTimeline, type TimeSpan } from '../../components/span-timeline.tsx'

@@ -1,5 +1,5 @@
-import type { AgentsResponse } from '../../../src/detect/definitions/alerts/network-verdict.ts'
-import { DEVICE_STATE_LABELS } from '../../../src/poller/definitions/device-state.ts'
+import type { AgentsResponse } from '../../../src/protocol/alerts/network-verdict.ts'
+import { DEVICE_STATE_LABELS } from '../../../src/protocol/poller/device-state.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge, type StatusLevel } from '../../components/common.tsx'
 import { OverviewCard } from './overview-card.tsx'

@@ -3,7 +3,7 @@ import {
   isFullyEvaluated,
   isOpen,
   isOutdated,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+} from '../../../src/protocol/alerts/api-alerts.ts'
 import { AlertList, describeNoAlerts } from '../../components/alert-list.tsx'
 import { LoadingIndicator, PageLink } from '../../components/common.tsx'
 import type { PollState } from '../../lib/api.ts'

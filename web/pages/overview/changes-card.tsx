@@ -1,5 +1,5 @@
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
 import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'

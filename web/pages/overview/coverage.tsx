@@ -1,5 +1,5 @@
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { PageLink } from '../../components/common.tsx'
 import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'
 import { buildUrl } from '../../lib/router.ts'

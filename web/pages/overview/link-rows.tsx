@@ -1,4 +1,4 @@
-import type { LossyPath, TopologyLink, UnexplainedProblems } from '../../../src/query/definitions/topology.ts'
+import type { LossyPath, TopologyLink, UnexplainedProblems } from '../../../src/protocol/query/topology.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { DestinationLinks, listPathDestinations, PathEnds } from '../topology/problem-parts.tsx'

@@ -1,18 +1,14 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import {
-  type AlertsResponse,
-  isOutdated,
-  listDoubts,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { type AlertsResponse, isOutdated, listDoubts } from '../../../src/protocol/alerts/api-alerts.ts'
 import {
   type AgentsResponse,
   type CheckAllResponse,
   evaluateNetwork,
   type NetworkVerdict,
   selectCheckResults,
-} from '../../../src/detect/definitions/alerts/network-verdict.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+} from '../../../src/protocol/alerts/network-verdict.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { ApprovalNotice } from '../../components/approval-notice.tsx'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'

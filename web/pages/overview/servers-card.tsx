@@ -1,5 +1,5 @@
-import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
-import { isOutdated, type Polled } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import { isOutdated, type Polled } from '../../../src/protocol/alerts/api-alerts.ts'
+import type { ConsoleClusterStatus } from '../../../src/protocol/console/console-api.ts'
 import { LoadingIndicator, StatusBadge } from '../../components/common.tsx'
 import { HEALTH_LABELS, HEALTH_LEVELS } from '../cluster/cluster-status.ts'
 import { OverviewCard } from './overview-card.tsx'

@@ -1,5 +1,5 @@
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
+import type { SiteStatus } from '../../../src/protocol/values/site-failures.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
 import {

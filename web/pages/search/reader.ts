@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'
 import type { ApiNote } from '../../lib/notes.ts'
 

@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { fetchConsoleJson } from '../../lib/api.ts'
 import { buildUrl, navigate } from '../../lib/router.ts'
 import { listSuggestions, parseSearch, SEARCH_HINT } from './query.ts'

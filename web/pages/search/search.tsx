@@ -1,5 +1,5 @@
 import { formatIsoSeconds } from '../../../src/base/text/parse/time.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { ExplainingAlerts } from '../../components/explaining-alerts.tsx'
 import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'

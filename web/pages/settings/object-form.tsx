@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { consoleConfigurationRoute } from '../../../src/console/definitions/routes.ts'
+import { consoleConfigurationRoute } from '../../../src/protocol/console/routes.ts'
 import type { ApplyRequest, ApplyResult } from '../../../src/settings/framework/configuration.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
 import { useLocation } from '../../lib/router.ts'
 import type { ObjectEdit } from './object-form.tsx'
 import { listRows, listUnusedNames, type SettingsSection } from './section-model.ts'

@@ -8,7 +8,7 @@ import {
   type SectionForm,
   type SettingGroup,
 } from '../../../src/settings/framework/section-form.ts'
-import { SECTION_FORMS } from '../../../src/settings/framework/section-forms.ts'
+import { SECTION_FORMS } from '../../../src/settings/section-forms.ts'
 
 /** The exported configuration, by section. */
 export type Configuration = Readonly<Record<string, unknown>>

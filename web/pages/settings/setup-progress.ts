@@ -1,8 +1,8 @@
 /** Decides how far each step of the setup is. What is unknown never counts as done. */
 
 import { pluralize } from '../../../src/base/text/format/plurals-and-periods.ts'
-import type { ConsoleClusterStatus } from '../../../src/console/definitions/console-api.ts'
-import type { AgentsResponse } from '../../../src/detect/definitions/alerts/network-verdict.ts'
+import type { AgentsResponse } from '../../../src/protocol/alerts/network-verdict.ts'
+import type { ConsoleClusterStatus } from '../../../src/protocol/console/console-api.ts'
 import { readField } from './form-model.ts'
 import { type Configuration, listObjects } from './section-model.ts'
 

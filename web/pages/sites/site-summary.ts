@@ -3,13 +3,13 @@ import {
   countAlerts,
   isOutdated,
   type Polled,
-} from '../../../src/detect/definitions/alerts/api-alerts.ts'
+} from '../../../src/protocol/alerts/api-alerts.ts'
 import {
   type AgentsResponse,
   evaluateNetwork,
   type NetworkVerdict,
-} from '../../../src/detect/definitions/alerts/network-verdict.ts'
-import type { SiteStatus } from '../../../src/settings/sites/failure.ts'
+} from '../../../src/protocol/alerts/network-verdict.ts'
+import type { SiteStatus } from '../../../src/protocol/values/site-failures.ts'
 import { describeSiteFailure, extractSiteResponse, type SitesResponse } from '../../lib/sites.ts'
 
 export interface SiteSummary extends NetworkVerdict {

@@ -1,5 +1,5 @@
-import { isOutdated } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { isOutdated } from '../../../src/protocol/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useLocation } from '../../lib/router.ts'

@@ -1,6 +1,6 @@
 /** Describes the failing rows of tables as subjects of alerts. */
 
-import type { ExamplePath } from '../../../src/detect/definitions/alerts/condition.ts'
+import type { ExamplePath } from '../../../src/protocol/alerts/condition.ts'
 import type { AlertSubject, PathSubject } from '../../lib/alert-subjects.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'
 import type { ApiRow } from '../../lib/table/columns.ts'

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
 import { useLiveFetch } from '../../lib/api.ts'

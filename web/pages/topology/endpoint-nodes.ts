@@ -1,4 +1,4 @@
-import type { LinkState, TopologyLink } from '../../../src/query/definitions/topology.ts'
+import type { LinkState, TopologyLink } from '../../../src/protocol/query/topology.ts'
 import { ENDPOINT_LEVELS, type EndpointRow, parseAttachment } from '../../lib/endpoints.ts'
 import { type MapGraph, type MapNode, toGraph } from './graph.ts'
 

@@ -1,6 +1,6 @@
 /** How both maps tell a fault's culprit from its victims, and draw its lost paths. */
 
-import type { FaultRole, NodeLevel } from '../../../src/query/definitions/topology.ts'
+import type { FaultRole, NodeLevel } from '../../../src/protocol/query/topology.ts'
 import { StatusIcon } from '../../components/common.tsx'
 import type { Curve } from './curves.ts'
 

@@ -1,4 +1,4 @@
-import type { TopologyFault } from '../../../src/query/definitions/topology.ts'
+import type { TopologyFault } from '../../../src/protocol/query/topology.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl, navigate } from '../../lib/router.ts'
 

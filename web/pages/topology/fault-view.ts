@@ -1,10 +1,6 @@
 import type { HostPair } from '../../../src/base/text/net/neighbor-map.ts'
-import { isInternet } from '../../../src/detect/definitions/alerts/diagnosis.ts'
-import {
-  assignFaultRoles,
-  type FaultRole,
-  type TopologyFault,
-} from '../../../src/query/definitions/topology.ts'
+import { isInternet } from '../../../src/protocol/alerts/diagnosis.ts'
+import { assignFaultRoles, type FaultRole, type TopologyFault } from '../../../src/protocol/query/topology.ts'
 import type { MapGraph, MapNode, Subgraph } from './graph.ts'
 
 /** Those of several faults. More lines would hide the cables. */

@@ -7,7 +7,7 @@ import {
   type TopologyFault,
   type TopologyLink,
   type TopologyNode,
-} from '../../../src/query/definitions/topology.ts'
+} from '../../../src/protocol/query/topology.ts'
 import type { EndpointRow } from '../../lib/endpoints.ts'
 
 export interface MapNode extends Omit<TopologyNode, 'agentStatus'> {

@@ -3,7 +3,7 @@ import {
   FAULT_ROLES,
   type FaultRole,
   type LinkState,
-} from '../../../src/query/definitions/topology.ts'
+} from '../../../src/protocol/query/topology.ts'
 import { RoleIcon } from './fault-marks.tsx'
 import { BUSY_PERCENT, LINK_STATE_LABELS } from './problems.ts'
 

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import type { TopologyFault, TopologyLink } from '../../../src/query/definitions/topology.ts'
+import type { TopologyFault, TopologyLink } from '../../../src/protocol/query/topology.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { type Curve, routeLinks } from './curves.ts'

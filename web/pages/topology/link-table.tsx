@@ -1,10 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import { naturalCompare } from '../../../src/base/text/format/natural-sort.ts'
-import {
-  rankLinkState,
-  type TopologyFault,
-  type TopologyLink,
-} from '../../../src/query/definitions/topology.ts'
+import { rankLinkState, type TopologyFault, type TopologyLink } from '../../../src/protocol/query/topology.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'

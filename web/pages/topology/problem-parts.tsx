@@ -1,6 +1,6 @@
 /** The parts of a problem's row that the overview shares. They are apart to keep its first view small. */
 
-import type { LossyPath } from '../../../src/query/definitions/topology.ts'
+import type { LossyPath } from '../../../src/protocol/query/topology.ts'
 import { HostLink, PageLink } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import type { Destination } from './problems.ts'

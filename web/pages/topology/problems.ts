@@ -7,7 +7,7 @@ import {
   rankLinkState,
   type TopologyLink,
   type TopologyProblem,
-} from '../../../src/query/definitions/topology.ts'
+} from '../../../src/protocol/query/topology.ts'
 
 /** From here on, a link is drawn thick and has its utilization written on it. */
 export const BUSY_PERCENT = 50

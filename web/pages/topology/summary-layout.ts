@@ -1,4 +1,4 @@
-import type { NodeGroup } from '../../../src/query/definitions/topology.ts'
+import type { NodeGroup } from '../../../src/protocol/query/topology.ts'
 import { type Area, CLEARANCE_PX, type Floor } from './geometry.ts'
 
 const MIN_HEIGHT_PX = 248

@@ -5,7 +5,7 @@ import {
   NODE_LEVELS,
   type NodeGroup,
   type SummarizedTopology,
-} from '../../../src/query/definitions/topology.ts'
+} from '../../../src/protocol/query/topology.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { useElementWidth } from '../../lib/use-width.ts'

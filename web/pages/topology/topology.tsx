@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import type { FullTopology } from '../../../src/query/definitions/topology.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
+import type { FullTopology } from '../../../src/protocol/query/topology.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'

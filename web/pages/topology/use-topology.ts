@@ -1,5 +1,5 @@
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
-import type { FullTopology, SummarizedTopology } from '../../../src/query/definitions/topology.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
+import type { FullTopology, SummarizedTopology } from '../../../src/protocol/query/topology.ts'
 import { fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'

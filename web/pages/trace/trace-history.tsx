@@ -1,4 +1,4 @@
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import {
   describeInterval,
   formatSeconds,
@@ -6,7 +6,7 @@ import {
   PATH_STATE_LABELS,
   type PathState,
   summarizeIntervals,
-} from '../../../src/query/definitions/trace-history.ts'
+} from '../../../src/protocol/query/trace-history.ts'
 import {
   LoadingIndicator,
   PageLink,

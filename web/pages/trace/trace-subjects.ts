@@ -1,7 +1,7 @@
 /** Describes a trace as a subject of alerts. */
 
 import { parseTypedIp } from '../../../src/base/text/net/typed-address.ts'
-import { isInternet } from '../../../src/detect/definitions/alerts/diagnosis.ts'
+import { isInternet } from '../../../src/protocol/alerts/diagnosis.ts'
 import type { PathEnd, PathSubject } from '../../lib/alert-subjects.ts'
 import type { UrlParams } from '../../lib/router.ts'
 import { getStopReason, listDistinct, type OneWayTrace, type TraceJson } from './trace-result.ts'

@@ -1,6 +1,6 @@
 import { isKubeServiceName } from '../../../src/base/text/net/hostname.ts'
 import { parseTypedMac } from '../../../src/base/text/net/typed-address.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import {
   HostLink,
   LoadingIndicator,

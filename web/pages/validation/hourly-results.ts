@@ -1,4 +1,4 @@
-import type { AlertsResponse } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import type { AlertsResponse } from '../../../src/protocol/alerts/api-alerts.ts'
 
 export const STRIP_HOURS = 24
 export const HOUR_MS = 3_600_000

@@ -1,6 +1,6 @@
 /** Brings the results of one `check all` up to date, without running it again. */
 
-import type { AlertsResponse } from '../../../src/detect/definitions/alerts/api-alerts.ts'
+import type { AlertsResponse } from '../../../src/protocol/alerts/api-alerts.ts'
 import type { FetchState } from '../../lib/api.ts'
 import type { CheckResponse } from './check-result.ts'
 import type { CheckCounts, Verdict } from './verdicts.ts'

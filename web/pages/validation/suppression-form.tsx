@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { AdminAction } from '../../../src/console/definitions/console-api.ts'
+import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
 import { buildSuppressAction, buildUnsuppressAction } from '../../../src/settings/suppressions/forms.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { useSession } from '../../lib/api.ts'

@@ -1,5 +1,5 @@
-import { listDoubts } from '../../../src/detect/definitions/alerts/api-alerts.ts'
-import { toRestPath } from '../../../src/query/definitions/routes.ts'
+import { listDoubts } from '../../../src/protocol/alerts/api-alerts.ts'
+import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import {
   LoadingIndicator,
   PageLink,

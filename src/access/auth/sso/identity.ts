@@ -1,6 +1,6 @@
+import type { AuditArguments } from '../../../protocol/access/audit-events.ts'
+import { SSO_USER_PREFIX, USER_ROLES, type UserRole } from '../../../protocol/values/roles.ts'
 import type { SsoOptions } from '../../../settings/sso/schema.ts'
-import type { AuditArguments } from '../../definitions/audit-events.ts'
-import { SSO_USER_PREFIX, USER_ROLES, type UserRole } from '../../definitions/roles.ts'
 import { SsoRefusal } from './refusal.ts'
 
 /** With its prefix, a name fits wherever an account's name is stored. */

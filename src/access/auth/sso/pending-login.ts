@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
-import { SSO_LOGIN_TIMEOUT_MS } from '../../definitions/login.ts'
+import { SSO_LOGIN_TIMEOUT_MS } from '../../../protocol/access/login.ts'
 
 const CIPHER = 'aes-256-gcm'
 const IV_BYTES = 12

@@ -1,8 +1,8 @@
 import type { CustomFetch } from 'openid-client'
-import { selectProxy } from '../../../base/http/client/proxy.ts'
-import { HttpTimeoutError, sendRequest } from '../../../base/http/client/request.ts'
-import { UrlPool } from '../../../base/http/client/url-pool.ts'
 import { readBodyText } from '../../../base/platform/net/body.ts'
+import { selectProxy } from '../../../http/client/proxy.ts'
+import { HttpTimeoutError, sendRequest } from '../../../http/client/request.ts'
+import { UrlPool } from '../../../http/client/url-pool.ts'
 import { isConfidentialUrl } from '../../../settings/sso/schema.ts'
 import { SsoRefusal } from './refusal.ts'
 

@@ -1,5 +1,5 @@
 import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
-import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../console/definitions/console-api.ts'
+import { CONSOLE_PORT, SSO_CALLBACK_PATH } from '../../../protocol/console/console-api.ts'
 import type { SsoOptions } from '../../../settings/sso/schema.ts'
 
 /** Lists where the provider may send a browser. No request adds to this list, whatever its Host header. */

@@ -1,4 +1,4 @@
-import type { AuditArguments } from '../../definitions/audit-events.ts'
+import type { AuditArguments } from '../../../protocol/access/audit-events.ts'
 
 /** The codes of failed logins in the audit log. */
 type SsoRefusalCode = 'sso-invalid' | 'sso-provider' | 'sso-no-role' | 'sso-group-overage'

@@ -16,7 +16,7 @@ const WARNING_PATTERN = buildCellPattern([
   ...['unknown', 'Waiting', 'skipped', 'syncing \\d+%', 'loading', 'warning', 'WARNING', 'degraded'],
   'searching',
 ])
-/** The prefix of a warning line, such as `STALE: ...` (see base/messages/query-warnings.ts). */
+/** The prefix of a warning line, such as `STALE: ...` (see protocol/messages/query-warnings.ts). */
 const WARNING_PREFIX_PATTERN = /^[A-Z][A-Z ]+(?=: )/gm
 
 /**

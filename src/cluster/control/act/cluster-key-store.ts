@@ -8,7 +8,7 @@ import {
 } from '../../../base/config/secrets.ts'
 import { quarantineFile } from '../../../base/platform/files.ts'
 import type { InstallPaths } from '../../../base/platform/paths.ts'
-import type { SharedKeys } from '../../definitions/peer.ts'
+import type { SharedKeys } from '../../../protocol/cluster/peer.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
 
 /** The files behind ClusterKeyStore. */

@@ -1,7 +1,11 @@
 import { createHmac } from 'node:crypto'
 import type { KeyHolder, Keyring, KeyringEntry } from '../../../base/config/keyring.ts'
-import { type ClusterKeyReport, type KeyIdentity, MAX_KEY_HOLDERS } from '../../definitions/cluster-key.ts'
-import type { SharedKeyring } from '../../definitions/peer.ts'
+import {
+  type ClusterKeyReport,
+  type KeyIdentity,
+  MAX_KEY_HOLDERS,
+} from '../../../protocol/cluster/cluster-key.ts'
+import type { SharedKeyring } from '../../../protocol/cluster/peer.ts'
 
 /* Pure functions on a keyring: the steps of a rotation, and the record of who may know each key. */
 

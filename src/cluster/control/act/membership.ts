@@ -1,4 +1,5 @@
 import { formatEndpoint } from '../../../base/text/net/endpoint.ts'
+import type { ClusterMembership } from '../../../protocol/cluster/server-report.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
@@ -6,7 +7,6 @@ import {
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
 import { requireSigner } from '../../../store/ingest/dial.ts'
-import type { ClusterMembership } from '../../definitions/server-report.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'

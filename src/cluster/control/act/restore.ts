@@ -1,8 +1,8 @@
-import { AGENT_USER_PREFIX } from '../../../access/definitions/agent-login.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
+import { AGENT_USER_PREFIX } from '../../../protocol/access/agent-login.ts'
+import type { PreRestoreArchiveStatus } from '../../../protocol/cluster/server-report.ts'
 import { listClients } from '../../../store/client/client-list.ts'
 import { POLLER_USER } from '../../../store/client/constants.ts'
-import type { PreRestoreArchiveStatus } from '../../definitions/server-report.ts'
 import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that cluster/control/decide/restore.ts decides. */

@@ -1,13 +1,13 @@
+import { PEER_PORT } from '../../../protocol/cluster/peer.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
+import type { BlockedPath } from '../../../protocol/values/blocked-paths.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
-import type { BlockedPath } from '../../definitions/blocked-paths.ts'
-import { PEER_PORT } from '../../definitions/peer.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /*
- * The rules that follow from the servers' path tests (observe/path-tester.ts). The server with the newest
+ * The rules that follow from the servers' path tests (cluster/control/path-tester.ts). The server with the newest
  * data always wins an election, even if no server can connect to it. It then switches over, once its
  * successor has that data.
  */

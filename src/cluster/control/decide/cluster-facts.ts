@@ -1,11 +1,11 @@
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
-import { type UnreachableReason, unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
 import type {
   ClusterMembership,
   PeerPollResult,
   SentinelReport,
   ServerReport,
-} from '../../definitions/server-report.ts'
+} from '../../../protocol/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../protocol/messages/unreachable-reasons.ts'
 import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */

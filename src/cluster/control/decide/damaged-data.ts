@@ -1,5 +1,5 @@
-import { type DataVersion, isOlderData } from '../../definitions/data-version.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
+import { type DataVersion, isOlderData } from '../../../protocol/cluster/data-version.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
 import { findSentinelMaster, listMasters, quorumSize, type ReportsByAddress } from './cluster-facts.ts'
 
 /** True if the server's Redis has loaded every write that was confirmed up to this version. */

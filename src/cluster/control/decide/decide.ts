@@ -1,4 +1,4 @@
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
 import { decideRelay, isRedisBlocked, isRelayLasting, isSentinelBypassed } from './blocked-paths.ts'
 import {
   collectMemberReports,

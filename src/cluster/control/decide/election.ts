@@ -1,4 +1,4 @@
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
 import { findBlockedSource, isSentinelBypassed } from './blocked-paths.ts'
 import {
   findHighestEpoch,

@@ -1,5 +1,5 @@
-import { type EngineConflict, isSyncCompatible, isSyncIncompatible } from '../../definitions/engine.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
+import { type EngineConflict, isSyncCompatible, isSyncIncompatible } from '../../../protocol/values/engine.ts'
 
 /*
  * While the servers run different engines, the master should be one from which the others can load a full

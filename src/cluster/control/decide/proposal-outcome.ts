@@ -1,9 +1,9 @@
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
 import type {
   ClusterChangeProposal,
   DesiredClusterConfig,
   ServerReport,
-} from '../../definitions/server-report.ts'
+} from '../../../protocol/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
 import { isRestoreDurable } from './restore.ts'
 import { findJoinObstacle } from './server-in-use.ts'
 

@@ -1,7 +1,7 @@
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
+import type { ClusterChangeProposal } from '../../../protocol/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
+import { isSyncIncompatible } from '../../../protocol/values/engine.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
-import { isSyncIncompatible } from '../../definitions/engine.ts'
-import type { ClusterChangeProposal } from '../../definitions/server-report.ts'
 import { findBlockedSource, findReachableSuccessor, isPeerPortBlocked } from './blocked-paths.ts'
 import {
   findSentinelMaster,

@@ -1,4 +1,4 @@
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
 import { isCutOffReplica } from './blocked-paths.ts'
 import { quorumSize, type ReportsByAddress } from './cluster-facts.ts'
 

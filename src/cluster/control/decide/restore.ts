@@ -1,5 +1,5 @@
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
-import type { ClusterChangeProposal, ServerReport } from '../../definitions/server-report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../protocol/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

@@ -1,5 +1,5 @@
-import { isSyncIncompatible } from '../../definitions/engine.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
+import { isSyncIncompatible } from '../../../protocol/values/engine.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

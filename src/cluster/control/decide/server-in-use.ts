@@ -1,7 +1,7 @@
 /** A server that joins starts from a copy of another's store, so one whose own is in use must not join. */
 
-import { type ControllerReason, controllerReasons } from '../../../base/messages/controller-reasons.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../protocol/messages/controller-reasons.ts'
 
 /** Returns the cluster of which this server holds a member's copy, although it has lost its membership. */
 function findCopiedCluster({ desired, redis, left }: ServerReport): string | undefined {

@@ -1,5 +1,9 @@
-import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
-import type { ClusterMembership, PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
+import type {
+  ClusterMembership,
+  PeerPollResult,
+  ServerReport,
+} from '../../../protocol/cluster/server-report.ts'
+import type { ControllerReason } from '../../../protocol/messages/controller-reasons.ts'
 
 /** All input of a control decision. */
 export interface ControlDecisionInput {

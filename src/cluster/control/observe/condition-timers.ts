@@ -1,5 +1,5 @@
+import type { PeerPollResult, ServerReport } from '../../../protocol/cluster/server-report.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
-import type { PeerPollResult, ServerReport } from '../../definitions/server-report.ts'
 import { findReachableSuccessor } from '../decide/blocked-paths.ts'
 import {
   collectReports,

@@ -1,8 +1,8 @@
 import { createConnection, type Socket } from 'node:net'
+import { PEER_PORT } from '../../../protocol/cluster/peer.ts'
+import type { RedisReport } from '../../../protocol/cluster/server-report.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import type { PingConnection } from '../../../store/client/ping-connection.ts'
-import { PEER_PORT } from '../../definitions/peer.ts'
-import type { RedisReport } from '../../definitions/server-report.ts'
 
 const PING_INTERVAL_MS = 50
 /** When a ping is this late, beyond the round-trip time, the kernel is probed. */

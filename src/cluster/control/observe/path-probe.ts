@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
+import { PEER_PORT } from '../../../protocol/cluster/peer.ts'
+import type { PathProblem } from '../../../protocol/values/blocked-paths.ts'
 import type { RedisTlsEndpoint } from '../../../store/client/connection.ts'
 import { PingConnection } from '../../../store/client/ping-connection.ts'
-import type { PathProblem } from '../../definitions/blocked-paths.ts'
-import { PEER_PORT } from '../../definitions/peer.ts'
 
 /** Allows for one lost SYN. */
 const TIMEOUT_MS = 2000

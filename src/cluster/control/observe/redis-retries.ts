@@ -1,4 +1,4 @@
-import type { RedisReport, ServerReport } from '../../definitions/server-report.ts'
+import type { RedisReport, ServerReport } from '../../../protocol/cluster/server-report.ts'
 
 /** The delay before a retry is this fraction of the time for which the operation has failed. */
 const RETRY_DELAY_FRACTION = 0.25

@@ -1,5 +1,5 @@
-import type { ControllerReason } from '../../../base/messages/controller-reasons.ts'
-import type { ServerReport } from '../../definitions/server-report.ts'
+import type { ServerReport } from '../../../protocol/cluster/server-report.ts'
+import type { ControllerReason } from '../../../protocol/messages/controller-reasons.ts'
 import { collectReports } from '../decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ServerStatusRow } from './server-status-table.ts'

@@ -1,20 +1,23 @@
-import { serverStatuses } from '../../../base/messages/server-status.ts'
-import { unreachableReasons } from '../../../base/messages/unreachable-reasons.ts'
 import { formatAge } from '../../../base/text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../base/text/format/json.ts'
 import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
 import { formatBytes } from '../../../base/text/format/units.ts'
-import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../definitions/connection-stats.ts'
-import { formatDeniedFile } from '../../definitions/data-version.ts'
-import { formatEngine } from '../../definitions/engine.ts'
-import { encodeServerReport } from '../../definitions/peer-report.ts'
+import {
+  type ClientThrottlingStatus,
+  REDIS_PROCESS_NAMES,
+} from '../../../protocol/cluster/connection-stats.ts'
+import { formatDeniedFile } from '../../../protocol/cluster/data-version.ts'
+import { encodeServerReport } from '../../../protocol/cluster/peer-report.ts'
 import type {
   PeerPollResult,
   RedisReport,
   SentinelReport,
   ServerReport,
   UnsavedData,
-} from '../../definitions/server-report.ts'
+} from '../../../protocol/cluster/server-report.ts'
+import { serverStatuses } from '../../../protocol/messages/server-status.ts'
+import { unreachableReasons } from '../../../protocol/messages/unreachable-reasons.ts'
+import { formatEngine } from '../../../protocol/values/engine.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
 import { getMasterClockTime } from '../decide/cluster-facts.ts'
 import { formatReplicasCell, type ServerStatusRow, toServersJson } from './server-status-table.ts'

@@ -1,17 +1,17 @@
+import { formatAge } from '../../../base/text/format/duration.ts'
+import { formatTable } from '../../../base/text/format/table.ts'
+import type { PeerPollResult, RedisReport, ServerReport } from '../../../protocol/cluster/server-report.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../protocol/core/heartbeat-timing.ts'
 import {
   encodeServerStatus,
   type ServerStatus,
   serverStatuses,
   toStatusSeverity,
-} from '../../../base/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../../base/protocol/heartbeat-timing.ts'
-import { formatAge } from '../../../base/text/format/duration.ts'
-import { formatTable } from '../../../base/text/format/table.ts'
+} from '../../../protocol/messages/server-status.ts'
+import type { BlockedPath } from '../../../protocol/values/blocked-paths.ts'
+import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../protocol/values/engine.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
 import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
-import type { BlockedPath } from '../../definitions/blocked-paths.ts'
-import { formatEngine, isSyncCompatible, type StoreEngine } from '../../definitions/engine.ts'
-import type { PeerPollResult, RedisReport, ServerReport } from '../../definitions/server-report.ts'
 import { listPathsTo } from '../decide/blocked-paths.ts'
 import {
   collectReports,

@@ -1,4 +1,4 @@
-import { serverStatuses, stripVolatileFacts } from '../../../base/messages/server-status.ts'
+import { serverStatuses, stripVolatileFacts } from '../../../protocol/messages/server-status.ts'
 import type { ServerStatusRow } from './server-status-table.ts'
 
 /** A row that becomes ok within this time of a master or membership change is dated to that change. */

@@ -5,7 +5,7 @@ import { type ConfigLine, type KeyedLine, toKeyedLines } from '../../../tables/h
 import { PLACEHOLDER_RULE } from '../../../tables/l3/kube-proxy/service-rules.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
-import { addKubeChains } from '../filter/kube-proxy/chains.ts'
+import { addKubeChains } from '../filter/kube-chains.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -15,10 +15,10 @@ import {
 } from '../filter/netfilter.ts'
 import { rulesetSource } from '../filter/ruleset.ts'
 import { parseQdiscs, parseTcFilters, qdiscSource, tcFilterSource } from '../filter/traffic-control.ts'
+import { maskFilterRule } from '../secrets.ts'
 import { POLL_FOR_EDITS } from './edit-polling.ts'
 import { FrrConfigParser, frrConfigSource } from './frr-config.ts'
 import { LineOrder } from './line-order.ts'
-import { maskFilterRule } from './secrets.ts'
 
 const sysctlConfigSource = defineSysctlSource(
   'configuration',

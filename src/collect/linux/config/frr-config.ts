@@ -5,8 +5,8 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { ConfigLine } from '../../../tables/host/config-lines.ts'
 import { FRR_DAEMON_HEADER_PATTERN } from '../core/frr.ts'
+import { maskFrrLine } from '../secrets.ts'
 import { POLL_FOR_EDITS } from './edit-polling.ts'
-import { maskFrrLine } from './secrets.ts'
 
 /**
  * The command with which vtysh assembles `show running-config`. A session change or a flood list change

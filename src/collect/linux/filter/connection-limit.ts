@@ -1,7 +1,7 @@
 import type { Row } from '../../../tables/core/table.ts'
 import { connectionLimitTable } from '../../../tables/l3/limit.ts'
-import { maskFilterRule } from '../config/secrets.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
+import { maskFilterRule } from '../secrets.ts'
 import {
   formatChainName,
   legacyIptablesSource,

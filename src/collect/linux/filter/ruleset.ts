@@ -5,12 +5,12 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
-import { maskFilterRule } from '../config/secrets.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
+import { maskFilterRule } from '../secrets.ts'
 import { ipsetSource, parseIpsets } from './ipset.ts'
 import { ipvsSource, parseVirtualServices } from './ipvs.ts'
-import { addKubeChains } from './kube-proxy/chains.ts'
+import { addKubeChains } from './kube-chains.ts'
 import {
   condenseKubeRules,
   DEFINE_LIST_RULESET,

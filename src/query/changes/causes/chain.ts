@@ -5,8 +5,8 @@ import {
   isLinkLocal,
   parsePrefix,
 } from '../../../base/text/net/ip.ts'
-import type { PortName } from '../../../detect/definitions/alerts/diagnosis.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import type { PortName } from '../../../protocol/alerts/diagnosis.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { formatPort } from './failed-ports.ts'

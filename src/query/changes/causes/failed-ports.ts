@@ -1,5 +1,5 @@
-import { SKEW_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import { SKEW_MS } from '../../../protocol/alerts/timing.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
 import { LAYERS, type Layer } from './layers.ts'
 

@@ -1,8 +1,8 @@
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import { isAgingEntry, isDynamicRoute } from '../../../protocol/query/routine-changes.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { isLoopbackOrLinkLocal } from '../../../tables/l3/route.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
-import { isAgingEntry, isDynamicRoute } from '../../definitions/routine-changes.ts'
 
 /** From cause to effect: a change in one layer can explain changes in those after it. Values in JSON. */
 export const LAYERS = [

@@ -1,7 +1,7 @@
-import { AFTERMATH_MS, ONSET_MS, SKEW_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { HistoryRange } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import { AFTERMATH_MS, ONSET_MS, SKEW_MS } from '../../../protocol/alerts/timing.ts'
 import { formatCell } from '../../../tables/core/columns.ts'
 import { readCandidateRows } from './candidates.ts'
 import { CausalChain, type ChainStart, isAtSuspects, isRootLayer, type Suspects } from './chain.ts'

@@ -1,5 +1,5 @@
-import { SKEW_MS, STABLE_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import { SKEW_MS, STABLE_MS } from '../../../protocol/alerts/timing.ts'
 import type { Row } from '../../../tables/core/table.ts'
 
 /** The first settled value counts as this much older, since it was usually there before the timeline. */

@@ -1,23 +1,19 @@
-import { queryWarnings } from '../../../base/messages/query-warnings.ts'
 import { pluralize } from '../../../base/text/format/plurals-and-periods.ts'
+import { formatConditionValue } from '../../../base/text/net/filter-condition.ts'
 import { compileHostMatcher, isLabelSelector } from '../../../base/text/net/node-selector.ts'
-import { formatConditionValue } from '../../../base/text/parse/filter-condition.ts'
-import {
-  NOT_APPLICABLE_OUTCOME,
-  toFinding,
-  toUnknownOutcome,
-} from '../../../detect/check-engine/row-tests.ts'
+import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../checks/engine/row-tests.ts'
 import {
   type CheckDefinition,
   type CheckTest,
   NODE_SUMMARY_COUNTERS,
   type TestFinding,
-} from '../../../detect/check-engine/types.ts'
-import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
+} from '../../../checks/engine/types.ts'
+import { queryWarnings } from '../../../protocol/messages/query-warnings.ts'
+import { checkSpecs } from '../../../protocol/query/check-specs.ts'
 import type { CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
-import { checkSpecs } from '../../definitions/check-specs.ts'
+import { compileConditions, splitHostPatterns } from './conditions.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */

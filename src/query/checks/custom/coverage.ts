@@ -1,8 +1,8 @@
 import { toPrintable } from '../../../base/text/format/table.ts'
+import { compileFilterCondition, formatConditionValue } from '../../../base/text/net/filter-condition.ts'
 import { bindNodeMatcher } from '../../../base/text/net/node-selector.ts'
-import { compileFilterCondition, formatConditionValue } from '../../../base/text/parse/filter-condition.ts'
 import { formatGlobSuggestion } from '../../../base/text/parse/glob-suggestions.ts'
-import { compileConditions, splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
+import type { AgentRecord, StoreReader } from '../../../protocol/store/read-model.ts'
 import type {
   CustomCheck,
   CustomCheckCoverage,
@@ -10,7 +10,7 @@ import type {
 } from '../../../settings/custom-checks/schema.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
-import type { AgentRecord, StoreReader } from '../../definitions/store-reader.ts'
+import { compileConditions, splitHostPatterns } from './conditions.ts'
 
 /** For all checks together, because the control daemon reads them. */
 const MAX_READ_ROWS = 100_000

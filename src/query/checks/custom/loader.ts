@@ -9,15 +9,15 @@ import {
   parseYamlFile,
   toConfigIssues,
 } from '../../../base/config/yaml-validation.ts'
-import { SETTING_NAME_PATTERN } from '../../../base/messages/schemas.ts'
 import { isNodePattern } from '../../../base/text/net/node-selector.ts'
 import { approximateRegex } from '../../../base/text/parse/glob-suggestions.ts'
-import { splitHostPatterns } from '../../../settings/custom-checks/conditions.ts'
-import { loadCheckSchemas, MAX_CHECKS, MAX_SQL_CHARS } from '../../../settings/custom-checks/file-schema.ts'
+import { SETTING_NAME_PATTERN } from '../../../protocol/values/schemas.ts'
 import type { CustomCheck, CustomTableCheck } from '../../../settings/custom-checks/schema.ts'
 import { getFieldType } from '../../../tables/core/table.ts'
 import { findTable, publicTables } from '../../../tables/index.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
+import { splitHostPatterns } from './conditions.ts'
+import { loadCheckSchemas, MAX_CHECKS, MAX_SQL_CHARS } from './file-schema.ts'
 
 const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dashes or underscores'
 

@@ -1,15 +1,11 @@
-import { ApiError } from '../../../base/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../../base/messages/query-warnings.ts'
 import { errorMessage } from '../../../base/platform/log.ts'
 import { truncatePrintable } from '../../../base/text/format/table.ts'
 import { subtractList } from '../../../base/text/parse/subtract-list.ts'
-import {
-  NOT_APPLICABLE_OUTCOME,
-  toFinding,
-  toUnknownOutcome,
-} from '../../../detect/check-engine/row-tests.ts'
-import type { CheckTest } from '../../../detect/check-engine/types.ts'
+import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../checks/engine/row-tests.ts'
+import type { CheckTest } from '../../../checks/engine/types.ts'
 import type { NetworkState } from '../../../network/state/network-state.ts'
+import { ApiError } from '../../../protocol/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../../protocol/messages/query-warnings.ts'
 import type { CustomSqlCheck } from '../../../settings/custom-checks/schema.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import type { QueryDataSources } from '../../core/handler.ts'

@@ -1,5 +1,3 @@
-import { computeHeartbeatTimeoutMs } from '../../../base/protocol/heartbeat-timing.ts'
-import { EVENT_UNCERTAINTY_MS } from '../../../detect/definitions/outages/uncertainty.ts'
 import {
   AGENT_POLL_INTERVAL_MS,
   CLUSTER_STATUS_PSEUDO_HOST,
@@ -12,9 +10,11 @@ import type { AvailableHistoryRange } from '../../../history/read/history-access
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { hasClockSkew } from '../../../network/state/agent-liveness.ts'
 import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
+import { computeHeartbeatTimeoutMs } from '../../../protocol/core/heartbeat-timing.ts'
+import { EVENT_UNCERTAINTY_MS } from '../../../protocol/outages/uncertainty.ts'
+import { addUncollectedTables } from '../../../protocol/query/uncollected-tables.ts'
+import type { AgentRecord } from '../../../protocol/store/read-model.ts'
 import { getTableTitle } from '../../../tables/index.ts'
-import type { AgentRecord } from '../../definitions/store-reader.ts'
-import { addUncollectedTables } from '../../definitions/uncollected-tables.ts'
 
 /** A change that took longer to arrive was spooled. A shorter delay only adds to its uncertainty. */
 const MAX_DELAY_MS = 2000

@@ -1,9 +1,18 @@
-import { ApiError, apiErrors } from '../../../base/messages/errors.ts'
-import { queryWarnings } from '../../../base/messages/query-warnings.ts'
 import { naturalCompare } from '../../../base/text/format/natural-sort.ts'
 import { TableLayout, toPrintable, truncatePrintable } from '../../../base/text/format/table.ts'
-import { ONSET_MS } from '../../../detect/definitions/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
+import { ONSET_MS } from '../../../protocol/alerts/timing.ts'
+import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
+import { queryWarnings } from '../../../protocol/messages/query-warnings.ts'
+import { builtinQueries } from '../../../protocol/query/specs.ts'
+import {
+  type ChangeRecord,
+  describeInterval,
+  formatSeconds,
+  type IntervalRecord,
+  PATH_STATE_LABELS,
+  summarizeIntervals,
+} from '../../../protocol/query/trace-history.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import type { CauseRow } from '../../changes/causes/fold.ts'
 import { formatRowName, summarizeChange } from '../../changes/change-summary.ts'
@@ -23,15 +32,6 @@ import {
 } from '../../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../../core/result-columns.ts'
 import { parseTimeRange } from '../../core/time-range.ts'
-import { builtinQueries } from '../../definitions/specs.ts'
-import {
-  type ChangeRecord,
-  describeInterval,
-  formatSeconds,
-  type IntervalRecord,
-  PATH_STATE_LABELS,
-  summarizeIntervals,
-} from '../../definitions/trace-history.ts'
 import { createTracer, EXIT_BY_VERDICT, VERDICTS, type Verdict } from '../request.ts'
 import { EditFinder } from './edits.ts'
 import type { PathInterval } from './intervals.ts'

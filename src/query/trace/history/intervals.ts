@@ -1,5 +1,5 @@
-import { getUncertaintyMs } from '../../../detect/definitions/outages/uncertainty.ts'
 import { AGENT_POLL_INTERVAL_MS } from '../../../history/ingest/agent-status-recorder.ts'
+import { getUncertaintyMs } from '../../../protocol/outages/uncertainty.ts'
 import type { ReplayedChange } from './change-queue.ts'
 import type { Outcome } from './outcome.ts'
 

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { sendAuditEntries } from '../../../../src/access/audit/syslog-sender.ts'
-import type { AuditEntry } from '../../../../src/access/definitions/audit-events.ts'
+import type { AuditEntry } from '../../../../src/protocol/access/audit-events.ts'
 
 const entry: AuditEntry = {
   id: 'a',

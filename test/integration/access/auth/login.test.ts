@@ -9,8 +9,8 @@ import { CallerResolver } from '../../../../src/access/auth/caller-resolver.ts'
 import { SessionManager } from '../../../../src/access/auth/sessions.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
-import type { AdminRoute } from '../../../../src/base/protocol/route.ts'
-import { addServersRoute, rotateKeyRoute, stepDownRoute } from '../../../../src/cluster/definitions/routes.ts'
+import { addServersRoute, rotateKeyRoute, stepDownRoute } from '../../../../src/protocol/cluster/routes.ts'
+import type { AdminRoute } from '../../../../src/protocol/core/route.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 
 /** The group of Debian's `nobody` user. */

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { SessionManager } from '../../../../src/access/auth/sessions.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { MAX_REVOKED_SESSIONS } from '../../../../src/cluster/definitions/server-report.ts'
+import { MAX_REVOKED_SESSIONS } from '../../../../src/protocol/cluster/server-report.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
 import { setReaders } from '../../../support/readers.ts'
 

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { readFileIfExists } from '../../../../src/base/platform/files.ts'
-import type { Batch } from '../../../../src/base/protocol/batch.ts'
+import type { Batch } from '../../../../src/protocol/core/batch.ts'
 import { createTempDir, FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
 
 const ROUNDS = Number(process.env.NETQ_CRASH_ROUNDS ?? 10)

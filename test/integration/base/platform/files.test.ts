@@ -175,7 +175,7 @@ it('only known modules rename files, because an unsynced rename is undone by a p
     'base/platform/lock.ts',
     'cluster/backup/create.ts',
     'cluster/redis/data-directory.ts',
-    'history/maintenance/corruption-recovery.ts',
+    'history/storage/corruption-recovery.ts',
     'notifier/state-file.ts',
   ])
 })

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { EXIT_LINE_PREFIX } from '../../../../src/base/protocol/local-api.ts'
+import { EXIT_LINE_PREFIX } from '../../../../src/protocol/cluster/local-api.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'

@@ -3,17 +3,17 @@ import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import type { GrammarNode } from '../../../../src/base/grammar/grammar.ts'
-import { parseRangePlaceholder } from '../../../../src/base/grammar/placeholder-types.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
+import { runCommandLine } from '../../../../src/cli/main.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_STATUS_HEADER,
   WARNING_HEADER,
-} from '../../../../src/base/protocol/local-api.ts'
-import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
-import { runCommandLine } from '../../../../src/cli/main.ts'
+} from '../../../../src/protocol/cluster/local-api.ts'
+import type { GrammarNode } from '../../../../src/protocol/grammar/grammar.ts'
+import { parseRangePlaceholder } from '../../../../src/protocol/grammar/placeholder-types.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 

@@ -4,16 +4,16 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { EXIT_STATUS } from '../../../../src/base/messages/exit-status.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/base/messages/problem.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { formatTable } from '../../../../src/base/text/format/table.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   WARNING_HEADER,
-} from '../../../../src/base/protocol/local-api.ts'
-import { formatTable } from '../../../../src/base/text/format/table.ts'
-import { COMPLETION_QUERY } from '../../../../src/query/definitions/specs.ts'
+} from '../../../../src/protocol/cluster/local-api.ts'
+import { EXIT_STATUS } from '../../../../src/protocol/messages/exit-status.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/protocol/messages/problem.ts'
+import { COMPLETION_QUERY } from '../../../../src/protocol/query/specs.ts'
 import { FakeDaemon, type RecordedRequest } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { PseudoTerminal } from '../../../support/cli/terminal.ts'

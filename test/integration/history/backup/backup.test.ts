@@ -15,9 +15,8 @@ import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { isBackupInLocalHistory } from '../../../../src/admin/cluster/restore-history.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
-import { isBackupInLocalHistory } from '../../../../src/cluster/api/commands/restore-history.ts'
 import {
   findHistoryBackups,
   requireHistoryKeys,
@@ -30,6 +29,7 @@ import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
 import { readStateAt } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
+import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
 import {
   listBackupChains,

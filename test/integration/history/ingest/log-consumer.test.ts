@@ -3,18 +3,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
-import { parseEntryTime } from '../../../../src/base/protocol/entry-id.ts'
 import { ChangeLogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
 import { removeCorruptChunk } from '../../../../src/history/maintenance/chunk-scrubber.ts'
+import { forEachTransition, type RowTransition } from '../../../../src/history/read/change-scan.ts'
+import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
 import {
   isUnusableFileError,
   openHistory,
   toQuarantinePath,
-} from '../../../../src/history/maintenance/corruption-recovery.ts'
-import { forEachTransition, type RowTransition } from '../../../../src/history/read/change-scan.ts'
-import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
+} from '../../../../src/history/storage/corruption-recovery.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
+import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
+import { parseEntryTime } from '../../../../src/protocol/core/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'

@@ -9,7 +9,6 @@ import {
   recordHostMembership,
 } from '../../../../src/history/ingest/agent-status-recorder.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
-import { openHistory, toQuarantinePath } from '../../../../src/history/maintenance/corruption-recovery.ts'
 import {
   computeFairQuota,
   enforceSizeLimit,
@@ -23,8 +22,9 @@ import {
   readStateAt,
 } from '../../../../src/history/read/point-in-time-reader.ts'
 import { decodeChunk, encodeChunk } from '../../../../src/history/storage/chunk.ts'
+import { openHistory, toQuarantinePath } from '../../../../src/history/storage/corruption-recovery.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import type { LimitOverrides } from '../../../../src/settings/limits/schema.ts'
+import type { LimitOverrides } from '../../../../src/protocol/values/limits.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 const DAY_MS = 86_400_000

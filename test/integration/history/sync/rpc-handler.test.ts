@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { historyStatsRoute } from '../../../../src/history/definitions/routes.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { createHistoryRpcServer } from '../../../../src/history/sync/rpc-handler.ts'
+import { historyStatsRoute } from '../../../../src/protocol/history/routes.ts'
 
 async function requestStats(getDb: () => HistoryDb) {
   const log = { debug: vi.fn(), info: vi.fn(), warning: vi.fn(), error: vi.fn() }

@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { toNotifierWrites } from '../../../../src/admin/settings/notifier/section.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
@@ -22,7 +23,6 @@ import {
   readNotifierSettings,
   serializeSections,
 } from '../../../../src/notifier/store/settings-sync.ts'
-import { toNotifierWrites } from '../../../../src/settings/notifier/section.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'

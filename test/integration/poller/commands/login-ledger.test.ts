@@ -5,7 +5,7 @@ import { LoginRefusedError, LoginWithheldError } from '../../../../src/collect/d
 import type { LoginAttempt, LoginStanding } from '../../../../src/poller/commands/login-budget.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
-import { toRecordWrite } from '../../../../src/settings/framework/configuration-edit.ts'
+import { toRecordWrite } from '../../../../src/settings/configuration-edit.ts'
 import { POLLER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { ResponseMemoryBudget } from '../../../../src/base/http/response-memory-budget.ts'
+import { ResponseMemoryBudget } from '../../../../src/http/response-memory-budget.ts'
 import { listNetworkMetrics } from '../../../../src/query/metrics/catalog.ts'
 import { MetricsEndpoint } from '../../../../src/query/metrics/endpoint.ts'
 import { COLLECTORS } from '../../../../src/query/metrics/metric-set.ts'

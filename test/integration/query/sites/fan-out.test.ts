@@ -6,25 +6,25 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import type { HttpReply } from '../../../../src/base/http/reply.ts'
+import { requireAcceptedToken } from '../../../../src/admin/settings/sites/verification.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
+import { formatTable } from '../../../../src/base/text/format/table.ts'
+import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
+import type { HttpReply } from '../../../../src/http/reply.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../../../src/base/protocol/local-api.ts'
-import { formatTable } from '../../../../src/base/text/format/table.ts'
-import { loadOrCreateTlsIdentity } from '../../../../src/cluster/pki/identity.ts'
-import { ensureHttpsCertificate } from '../../../../src/cluster/pki/service-certificates.ts'
+} from '../../../../src/protocol/cluster/local-api.ts'
 import { type Block, serializeBlocks } from '../../../../src/query/core/blocks.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { MAX_SITE_BYTES } from '../../../../src/query/sites/answer.ts'
 import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
 import type { SiteServer } from '../../../../src/settings/sites/schema.ts'
-import { requireAcceptedToken } from '../../../../src/settings/sites/server/verification.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
 const TOKEN = `netq_${'t'.repeat(43)}`

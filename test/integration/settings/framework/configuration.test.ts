@@ -1,21 +1,14 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { buildJsonSchema, exportDocument, formatDocument } from '../../../../src/admin/settings/document.ts'
+import { planConfiguration } from '../../../../src/admin/settings/plan.ts'
+import { listGuards, readStoredConfiguration } from '../../../../src/admin/settings/stored-configuration.ts'
 import { LoginWithheldError } from '../../../../src/collect/driver.ts'
 import { DeviceDirectory } from '../../../../src/poller/device-directory.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { formatApplyResult } from '../../../../src/settings/framework/configuration.ts'
-import {
-  buildJsonSchema,
-  exportDocument,
-  formatDocument,
-} from '../../../../src/settings/framework/server/document.ts'
-import { planConfiguration } from '../../../../src/settings/framework/server/plan.ts'
-import {
-  listGuards,
-  readStoredConfiguration,
-} from '../../../../src/settings/framework/server/stored-configuration.ts'
-import { SETTING_WRITE_RPCS } from '../../../../src/settings/framework/setting-writes.ts'
+import { SETTING_WRITE_RPCS } from '../../../../src/settings/setting-writes.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readLimitsWithAuditDays } from '../../../../src/store/read/audit-log.ts'
 import { encryptEdit } from '../../../../src/store/secrets/edits.ts'

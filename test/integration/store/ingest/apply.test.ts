@@ -6,8 +6,8 @@ import {
   parseLogEntry,
   parseStoredRowText,
   type RawStreamEntry,
-} from '../../../../src/base/protocol/batch.ts'
-import { isSampleInterfaceName } from '../../../../src/stats/definitions/samples.ts'
+} from '../../../../src/protocol/core/batch.ts'
+import { isSampleInterfaceName } from '../../../../src/protocol/stats/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../../support/heartbeat.ts'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
 import { startStore } from '../../../support/redis.ts'

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'

@@ -10,7 +10,7 @@ import {
   parseBatchPayload,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../../../src/base/protocol/batch.ts'
+} from '../../../../src/protocol/core/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MIN_PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
+import { MIN_PROTOCOL_VERSION } from '../../../../src/protocol/core/version.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { BatchRejectedError, IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { freshAddresses } from '../../../support/addresses.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { BaselineWriter } from '../../../../src/alerts/checks/baseline-writer.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
-import { BaselineWriter } from '../../../../src/detect/alerts/checks/baseline-writer.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { applyBaselineEdit } from '../../../../src/store/settings/baseline.ts'

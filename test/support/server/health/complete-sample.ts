@@ -1,6 +1,6 @@
 /** Inputs that give every metric a sample. The contract test and scripts/docs read the labels from them. */
 
-import type { QueryLatencies } from '../../../../src/query/definitions/query-latency.ts'
+import type { QueryLatencies } from '../../../../src/protocol/query/query-latency.ts'
 import { healthSnapshot, master, NOW, replica } from './snapshots.ts'
 
 export const STORE_STATS = {

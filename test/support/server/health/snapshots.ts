@@ -1,11 +1,11 @@
-import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
-import { decodeServerStatus } from '../../../../src/base/messages/server-status.ts'
 import type {
   ClusterObservation,
   HealthSnapshot,
   RedisObservation,
   ServerObservation,
 } from '../../../../src/cluster/health/types.ts'
+import { controllerReasons } from '../../../../src/protocol/messages/controller-reasons.ts'
+import { decodeServerStatus } from '../../../../src/protocol/messages/server-status.ts'
 
 /** The current time in these tests: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)

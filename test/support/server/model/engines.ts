@@ -1,5 +1,5 @@
-import type { StoreEngine } from '../../../../src/cluster/definitions/engine.ts'
-import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
+import type { ServerReport } from '../../../../src/protocol/cluster/server-report.ts'
+import type { StoreEngine } from '../../../../src/protocol/values/engine.ts'
 
 export const REDIS_7: StoreEngine = { name: 'redis', version: '7.0.15', rdbVersion: 10 }
 export const REDIS_8: StoreEngine = { name: 'redis', version: '8.0.2', rdbVersion: 12 }

@@ -1,13 +1,13 @@
-import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../../src/base/messages/unreachable-reasons.ts'
-import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import type { ControlDecisionInput } from '../../../../src/cluster/control/decide/types.ts'
 import type {
   PeerPollResult,
   RedisReport,
   SentinelReport,
   ServerReport,
-} from '../../../../src/cluster/definitions/server-report.ts'
+} from '../../../../src/protocol/cluster/server-report.ts'
+import { PROTOCOL_VERSION } from '../../../../src/protocol/core/version.ts'
+import { controllerReasons } from '../../../../src/protocol/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../../src/protocol/messages/unreachable-reasons.ts'
 
 export const A = '10.0.0.5'
 export const B = '10.0.0.6'

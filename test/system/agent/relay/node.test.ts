@@ -11,13 +11,13 @@ import {
   writeLabReaderIdentity,
 } from '../../../../lab/cluster/lab-reader.ts'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { callDaemon } from '../../../../src/base/http/client/rpc-client.ts'
 import {
   createChildProcessSupervisor,
   type ServiceSupervisor,
 } from '../../../../src/base/platform/daemon/supervisor.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { QUERY_HTTPS_PORT } from '../../../../src/base/protocol/local-api.ts'
+import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
+import { QUERY_HTTPS_PORT } from '../../../../src/protocol/cluster/local-api.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { DenialAggregator } from '../../../../src/access/audit/denial-aggregator.ts'
-import type { AuditEvent } from '../../../../src/access/definitions/audit-events.ts'
+import type { AuditEvent } from '../../../../src/protocol/access/audit-events.ts'
 
 const denial: AuditEvent = { user: 'bob', source: 'console', action: 'console login', result: 'denied' }
 

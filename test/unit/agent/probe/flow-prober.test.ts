@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { assignmentSchema } from '../../../../src/agent/definitions/probe-assignment.ts'
 import { FlowProber } from '../../../../src/agent/probe/flow-prober.ts'
 import { selectFlowProbes } from '../../../../src/cluster/probes/flow-probes.ts'
+import { assignmentSchema } from '../../../../src/protocol/agent/probe-assignment.ts'
 
 test('tells an open port from a closed one, and doubts at the first failure', async () => {
   const server = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.4')

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { MasterClock } from '../../../../src/agent/sample/master-clock.ts'
 import { PacketSampler } from '../../../../src/agent/sample/packet-sampler.ts'
 import { PortMeter } from '../../../../src/agent/sample/port-meter.ts'
-import { type PacketSample, TICK_MS } from '../../../../src/stats/definitions/packet-counts.ts'
-import { encodeSampleDocument, parseSampleDocument } from '../../../../src/stats/definitions/samples.ts'
+import { type PacketSample, TICK_MS } from '../../../../src/protocol/stats/packet-counts.ts'
+import { encodeSampleDocument, parseSampleDocument } from '../../../../src/protocol/stats/samples.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
 
 const START = 1_000_000 * TICK_MS

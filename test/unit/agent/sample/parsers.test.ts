@@ -5,7 +5,7 @@ import { PendingSamples } from '../../../../src/agent/sample/pending-samples.ts'
 import { createTableSampler } from '../../../../src/agent/sample/table-sampler.ts'
 import { sensorsSource } from '../../../../src/collect/linux/host/sensors.ts'
 import { smonctlSource } from '../../../../src/collect/linux/host/smonctl.ts'
-import { parseSampleDocument } from '../../../../src/stats/definitions/samples.ts'
+import { parseSampleDocument } from '../../../../src/protocol/stats/samples.ts'
 import { recordingLog } from '../../../support/agent/helpers.ts'
 import { handwritten } from '../../../support/tables/fixtures.ts'
 

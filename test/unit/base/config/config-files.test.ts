@@ -2,11 +2,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
+import { parseCablingBlueprint } from '../../../../src/admin/uploads/blueprint/parse.ts'
 import { readNetqConfig } from '../../../../src/base/config/netq-yml.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
-import { parseCablingBlueprint } from '../../../../src/settings/blueprint/parse.ts'
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/config-files')
 

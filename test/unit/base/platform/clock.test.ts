@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { SessionManager } from '../../../../src/access/auth/sessions.ts'
-import { isRecent } from '../../../../src/base/protocol/recency.ts'
 import { findNewestBackup } from '../../../../src/cluster/backup/files.ts'
+import { isRecent } from '../../../../src/protocol/core/recency.ts'
 
 const YEAR_MS = 365 * 86_400_000
 

@@ -1,17 +1,17 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { toSafeJson } from '../../../../src/base/text/format/json.ts'
 import { formatPrometheusMetrics } from '../../../../src/base/text/format/prometheus.ts'
 import { formatTable } from '../../../../src/base/text/format/table.ts'
 import { wrapText } from '../../../../src/base/text/format/wrap.ts'
 import { completeCommandLine } from '../../../../src/cli/parse/completion.ts'
-import { formatClusterHealth } from '../../../../src/cluster/definitions/health.ts'
+import type { Notification } from '../../../../src/notifier/channel.ts'
 import { toFiringAlert } from '../../../../src/notifier/channels/alertmanager-format.ts'
 import { toPagerDutyEvent } from '../../../../src/notifier/channels/pagerduty-format.ts'
 import { buildSlackBlocks, formatSlackText } from '../../../../src/notifier/channels/slack-format.ts'
 import { encodeRfc5424Message, formatLogFileLine } from '../../../../src/notifier/channels/syslog-format.ts'
-import type { Notification } from '../../../../src/notifier/channels/types.ts'
+import { formatClusterHealth } from '../../../../src/protocol/cluster/health.ts'
+import { controllerReasons } from '../../../../src/protocol/messages/controller-reasons.ts'
 
 /**
  * A hostile name from the network, tested on every path to a terminal. C1 controls drive the terminal (U+009B

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { AgentStatusFile } from '../../../../src/base/protocol/local-api.ts'
 import { getConnectionStatus, type LocalAgentState } from '../../../../src/cli/commands/agent-status.ts'
+import type { AgentStatusFile } from '../../../../src/protocol/cluster/local-api.ts'
 
 const SERVER = '10.0.0.5'
 

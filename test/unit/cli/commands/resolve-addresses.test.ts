@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'

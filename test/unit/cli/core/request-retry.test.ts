@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { HTTP_RETRY_STATUS } from '../../../../src/base/messages/problem.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { EXIT_LINE_PREFIX } from '../../../../src/base/protocol/local-api.ts'
+import { EXIT_LINE_PREFIX } from '../../../../src/protocol/cluster/local-api.ts'
+import { HTTP_RETRY_STATUS } from '../../../../src/protocol/messages/problem.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
 

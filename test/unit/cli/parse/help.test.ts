@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
+import { VERSION } from '../../../../src/base/version.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { getCommandGrammar, getValueHelp } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { VERSION } from '../../../../src/version.ts'
 
 const commands = buildCommands(tables)
 

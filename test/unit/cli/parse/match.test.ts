@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { compileUsage } from '../../../../src/base/grammar/grammar.ts'
 import type { CliCommand } from '../../../../src/cli/core/command.ts'
 import { findCommand, listNextKeywords } from '../../../../src/cli/parse/match.ts'
+import { compileUsage } from '../../../../src/protocol/grammar/grammar.ts'
 import { commands } from './sample-commands.ts'
 
 const split = (typed: string) => typed.split(' ').filter((word) => word !== '')

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { deriveRestParameters } from '../../../../src/base/grammar/rest-parameters.ts'
 import { compileGlob } from '../../../../src/base/text/parse/glob.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand, formatUsageProblem } from '../../../../src/cli/parse/match.ts'
-import { builtinQueries } from '../../../../src/query/definitions/specs.ts'
+import { deriveRestParameters } from '../../../../src/protocol/grammar/rest-parameters.ts'
+import { builtinQueries } from '../../../../src/protocol/query/specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 const commands = buildCommands(tables)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { serverStatuses } from '../../../../src/base/messages/server-status.ts'
 import { isCutOffReplica } from '../../../../src/cluster/control/decide/blocked-paths.ts'
 import { buildServerStatusRows } from '../../../../src/cluster/control/observe/server-status-table.ts'
+import { serverStatuses } from '../../../../src/protocol/messages/server-status.ts'
 import { findClusterProblem } from './simulator/health.ts'
 import { createCluster } from './simulator/operations.ts'
 import { ADDRESSES, THREE, type World } from './simulator/world.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../src/protocol/messages/controller-reasons.ts'
 import { findClusterProblem } from './simulator/health.ts'
 import { createCluster } from './simulator/operations.ts'
 import { ADDRESSES, THREE, type World } from './simulator/world.ts'

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { controllerReasons } from '../../../../src/base/messages/controller-reasons.ts'
-import { decodeServerStatus } from '../../../../src/base/messages/server-status.ts'
-import { createUnknownHealth, formatClusterHealth } from '../../../../src/cluster/definitions/health.ts'
 import { checkClusterHealth } from '../../../../src/cluster/health/cluster-check.ts'
 import type { ClusterObservation, HealthSnapshot } from '../../../../src/cluster/health/types.ts'
-import { ALERTS_DUTY } from '../../../../src/detect/definitions/alerts/duties.ts'
+import { ALERTS_DUTY } from '../../../../src/protocol/alerts/duties.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../../../src/protocol/cluster/health.ts'
+import { controllerReasons } from '../../../../src/protocol/messages/controller-reasons.ts'
+import { decodeServerStatus } from '../../../../src/protocol/messages/server-status.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
 
 /** A healthy cluster as seen by its master A, with these statuses instead of `ok`. */

@@ -4,8 +4,8 @@ import {
   buildServerStatusRows,
   formatEngineFooter,
 } from '../../../../src/cluster/control/observe/server-status-table.ts'
-import { encodeServerReport, serverReportSchema } from '../../../../src/cluster/definitions/peer-report.ts'
 import { checkClusterHealth } from '../../../../src/cluster/health/cluster-check.ts'
+import { encodeServerReport, serverReportSchema } from '../../../../src/protocol/cluster/peer-report.ts'
 import { REDIS_7, REDIS_8, VALKEY_9, withEngines } from '../../../support/server/model/engines.ts'
 import { A, asMaster, B, C, following, healthy, lost, view } from '../../../support/server/model/reports.ts'
 

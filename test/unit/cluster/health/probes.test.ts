@@ -1,8 +1,8 @@
 import { describe, expect, it, test } from 'vitest'
-import { healthReasons } from '../../../../src/base/messages/health-reasons.ts'
-import { decodeServerStatus } from '../../../../src/base/messages/server-status.ts'
 import { buildHealthResponse, evaluateProbe, HEALTH_PROBES } from '../../../../src/cluster/health/probes.ts'
 import type { HealthSnapshot } from '../../../../src/cluster/health/types.ts'
+import { healthReasons } from '../../../../src/protocol/messages/health-reasons.ts'
+import { decodeServerStatus } from '../../../../src/protocol/messages/server-status.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
 
 const withTwoMasters = (named: string | undefined) => ({

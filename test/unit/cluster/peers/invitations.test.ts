@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { type InstallPaths, resolvePaths } from '../../../../src/base/platform/paths.ts'
-import type { ServerReport } from '../../../../src/cluster/definitions/server-report.ts'
 import { verifyPeerCertificate } from '../../../../src/cluster/peers/certificate-pinning.ts'
 import { ClusterState, toInvitations } from '../../../../src/cluster/peers/cluster-state.ts'
 import { listIssuedInvitations, updateInvitations } from '../../../../src/cluster/peers/invitations.ts'
+import type { ServerReport } from '../../../../src/protocol/cluster/server-report.ts'
 import { A, B, C, configuredServer, D, member, ORDER, view } from '../../../support/server/model/reports.ts'
 
 const UNTIL = 1000

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import { createUnknownHealth } from '../../../../src/cluster/definitions/health.ts'
 import {
   nameStandaloneServer,
   saveReachableAddress,
 } from '../../../../src/cluster/peers/reachable-address.ts'
+import { createUnknownHealth } from '../../../../src/protocol/cluster/health.ts'
 
 test('the status names a standalone server by the address that setup was given, and keeps its facts', () => {
   const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'address-')))

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { assignedPairsSchema, toPairKey } from '../../../../src/agent/definitions/probe-assignment.ts'
 import {
   mayHaveHostOnlyBridge,
   type ProbeNode,
   selectEndpoints,
 } from '../../../../src/cluster/probes/endpoints.ts'
 import { pairEndpoints } from '../../../../src/cluster/probes/pairing.ts'
+import { assignedPairsSchema, toPairKey } from '../../../../src/protocol/agent/probe-assignment.ts'
 
 const NOW = 1_000_000
 

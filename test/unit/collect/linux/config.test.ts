@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
 import { createLinuxConfigTables } from '../../../../src/collect/linux/config/config.ts'
 import { LineOrder } from '../../../../src/collect/linux/config/line-order.ts'
-import { maskFilterRule, maskFrrLine } from '../../../../src/collect/linux/config/secrets.ts'
+import { maskFilterRule, maskFrrLine } from '../../../../src/collect/linux/secrets.ts'
 
 const daemon = (name: string, ...lines: string[]) => `! daemon ${name}\n${lines.join('\n')}\n`
 const ruleset = (...rules: string[]) =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { RecordedRunner } from '../../../../lab/replay/recorded-runner.ts'
-import { VENDORS } from '../../../../src/collect/vendors/index.ts'
+import { VENDORS } from '../../../../src/collect/vendor-list.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { readLimit } from '../../../support/limits.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'

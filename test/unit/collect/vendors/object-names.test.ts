@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { VENDORS } from '../../../../src/collect/vendors/index.ts'
+import { VENDORS } from '../../../../src/collect/vendor-list.ts'
 
 it.each([
   'ip community-list auth permit 65000:1',

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import type { Backlog, Notification } from '../../../../src/notifier/channel.ts'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
-import type { Backlog, Notification } from '../../../../src/notifier/channels/types.ts'
 import {
   alertNotification,
   createChannelContext,

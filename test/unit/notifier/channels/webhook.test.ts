@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto'
 import { createServer } from 'node:http'
 import { afterEach, describe, expect, it } from 'vitest'
+import type { Notification } from '../../../../src/notifier/channel.ts'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
-import type { Notification } from '../../../../src/notifier/channels/types.ts'
 import {
   alertNotification,
   createChannelContext,

@@ -3,7 +3,7 @@ import { formatZoneWarning } from '../../../../src/cli/core/time-arguments.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { appendSilence } from '../../../../src/notifier/config/silence-edits.ts'
 import { resolveWindow } from '../../../../src/notifier/config/silence-requests.ts'
-import { isSilenceActive, toSilence, toSilenceJson } from '../../../../src/notifier/definitions/silence.ts'
+import { isSilenceActive, toSilence, toSilenceJson } from '../../../../src/protocol/notifier/silence.ts'
 import { parseTimeRange } from '../../../../src/query/core/time-range.ts'
 
 /** A Wednesday, ten days before Europe changes its clocks. */

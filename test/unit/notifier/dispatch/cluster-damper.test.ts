@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { changeToEvent } from '../../../../src/detect/definitions/events/events.ts'
-import type { Event, Severity } from '../../../../src/notifier/channels/types.ts'
+import type { Event, Severity } from '../../../../src/notifier/channel.ts'
 import { ClusterDamper } from '../../../../src/notifier/dispatch/cluster-damper.ts'
+import { changeToEvent } from '../../../../src/protocol/events/events.ts'
 
 type Failure = readonly [about: string, severity: Severity, fromSeconds: number, toSeconds: number]
 

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os'
 import { expect, test } from 'vitest'
+import type { Event } from '../../../../src/notifier/channel.ts'
 import { toFiringAlert } from '../../../../src/notifier/channels/alertmanager-format.ts'
 import { toPagerDutyEvent } from '../../../../src/notifier/channels/pagerduty-format.ts'
 import { formatSlackText } from '../../../../src/notifier/channels/slack-format.ts'
 import { encodeRfc5424Message } from '../../../../src/notifier/channels/syslog-format.ts'
-import type { Event } from '../../../../src/notifier/channels/types.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { formatOwnConsoleUrl, withConsoleLink } from '../../../../src/notifier/dispatch/console-link.ts'
 

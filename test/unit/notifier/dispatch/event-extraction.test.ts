@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { batchLineEncoders, type ChangeLogEntry } from '../../../../src/base/protocol/batch.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../../src/protocol/core/batch.ts'
 
 const up = '{"interface":"swp1","type":"swp","state":"up","adminState":"up"}'
 const down = '{"interface":"swp1","type":"swp","state":"down","adminState":"up"}'

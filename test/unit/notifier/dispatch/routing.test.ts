@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Event, SEVERITIES } from '../../../../src/notifier/channels/types.ts'
+import { type Event, SEVERITIES } from '../../../../src/notifier/channel.ts'
 import { type NotifierSettings, parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { explainRouting, routeEvent } from '../../../../src/notifier/dispatch/routing.ts'
 import { notification } from '../../../support/notifier/receiver.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { LoginQueuedError, LoginRefusedError, LoginWithheldError } from '../../../../src/collect/driver.ts'
-import { VENDORS } from '../../../../src/collect/vendors/index.ts'
+import { VENDORS } from '../../../../src/collect/vendor-list.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { MemoryLoginLedger, StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'

@@ -1,15 +1,11 @@
 import { afterAll, describe, expect, it } from 'vitest'
-import { formatWarnings, isNotFoundWarning } from '../../../../src/base/messages/query-warnings.ts'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { wrapText } from '../../../../src/base/text/format/wrap.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
-import {
-  type Alert,
-  type AlertingStatus,
-  withAcknowledgment,
-} from '../../../../src/detect/definitions/alerts/alert.ts'
-import type { StoreReader } from '../../../../src/query/definitions/store-reader.ts'
+import { type Alert, type AlertingStatus, withAcknowledgment } from '../../../../src/protocol/alerts/alert.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
+import { formatWarnings, isNotFoundWarning } from '../../../../src/protocol/messages/query-warnings.ts'
+import type { StoreReader } from '../../../../src/protocol/store/read-model.ts'
 import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { parseTimeRange } from '../../../../src/query/core/time-range.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
 import { tables } from '../../../../src/tables/index.ts'

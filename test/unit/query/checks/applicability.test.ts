@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { LINK_CHECKS, showsNoGaps } from '../../../../src/protocol/query/test-applicability.ts'
 import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
-import { LINK_CHECKS, showsNoGaps } from '../../../../src/query/definitions/test-applicability.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { leafSpine, overlay } from '../trace/helpers.ts'
 

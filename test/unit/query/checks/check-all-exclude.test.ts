@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
-import { checkNames } from '../../../../src/query/definitions/check-specs.ts'
+import { checkNames } from '../../../../src/protocol/query/check-specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'

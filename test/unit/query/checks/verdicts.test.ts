@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { batchLineEncoders } from '../../../../src/base/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
 import { formatRowKey, type StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'

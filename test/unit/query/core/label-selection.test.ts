@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { toErrorReply } from '../../../../src/base/http/reply.ts'
+import { toErrorReply } from '../../../../src/http/reply.ts'
 import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { resolveSelector } from '../../../../src/query/core/label-selection.ts'
 

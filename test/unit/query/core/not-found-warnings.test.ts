@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { queryWarnings } from '../../../../src/base/messages/query-warnings.ts'
+import { queryWarnings } from '../../../../src/protocol/messages/query-warnings.ts'
 import { buildUnknownValueWarning } from '../../../../src/query/core/not-found-warnings.ts'
 import { findArgumentField } from '../../../../src/tables/core/filters.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'

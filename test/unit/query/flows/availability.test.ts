@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { toNodeList } from '../../../../src/detect/definitions/outages/node-list.ts'
-import { followFlows } from '../../../../src/detect/outages/outage-builder.ts'
+import { followFlows } from '../../../../src/alerts/outages/outage-builder.ts'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { toNodeList } from '../../../../src/protocol/outages/node-list.ts'
 import { AvailabilityMeter } from '../../../../src/query/flows/availability.ts'
 import { listFlowItems } from '../../../../src/query/metrics/flow-metrics.ts'
 

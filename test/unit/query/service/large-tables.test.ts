@@ -1,6 +1,6 @@
 import { afterAll, expect, it, vi } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import type { CustomCheck } from '../../../../src/settings/custom-checks/schema.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
 import { formatTable } from '../../../../src/base/text/format/table.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { formatBlocks } from '../../../../src/query/core/blocks.ts'
 import { decodeCursor } from '../../../../src/query/core/page-cursor.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'

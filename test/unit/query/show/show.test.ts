@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { queryWarnings } from '../../../../src/base/messages/query-warnings.ts'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
-import { PROTOCOL_VERSION } from '../../../../src/base/protocol/version.ts'
 import { wrapText } from '../../../../src/base/text/format/wrap.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
+import { PROTOCOL_VERSION } from '../../../../src/protocol/core/version.ts'
+import { queryWarnings } from '../../../../src/protocol/messages/query-warnings.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import {
   agent,

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'

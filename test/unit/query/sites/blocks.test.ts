@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest'
-import type { QueryRequest } from '../../../../src/base/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/protocol/cluster/local-api.ts'
 import { type BlockContent, formatBlocks } from '../../../../src/query/core/blocks.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { parseBlockContent } from '../../../../src/query/sites/received-blocks.ts'

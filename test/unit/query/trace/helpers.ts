@@ -1,5 +1,5 @@
-import type { MessageJson } from '../../../../src/base/messages/catalog.ts'
 import { wrapText } from '../../../../src/base/text/format/wrap.ts'
+import type { MessageJson } from '../../../../src/protocol/messages/catalog.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { IntervalRecord } from '../../../../src/query/definitions/trace-history.ts'
+import type { IntervalRecord } from '../../../../src/protocol/query/trace-history.ts'
 import { REPLAY_LIMITS, replayPath } from '../../../../src/query/trace/history/replay.ts'
 import { createTracer } from '../../../../src/query/trace/request.ts'
 import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createRule, requireThresholdEvent } from '../../../../src/settings/thresholds/edit.ts'
+import { createRule, requireThresholdEvent } from '../../../../src/admin/settings/thresholds/edit.ts'
 import { compileScope } from '../../../../src/settings/thresholds/scope.ts'
 
 const create = (scope: string, hasDevices: boolean) =>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { ValidationResult } from '../../../../src/detect/definitions/alerts/validation-result.ts'
-import { changeToEvent } from '../../../../src/detect/definitions/events/events.ts'
+import type { ValidationResult } from '../../../../src/protocol/alerts/validation-result.ts'
+import { changeToEvent } from '../../../../src/protocol/events/events.ts'
 import { isValidationDue, withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
 
 const MINUTE = 60_000

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { CheckConditions } from '../../../../src/detect/alerts/checks/check-conditions.ts'
-import { parseOutageRows } from '../../../../src/detect/definitions/outages/outage-rows.ts'
+import { CheckConditions } from '../../../../src/alerts/checks/check-conditions.ts'
+import { parseOutageRows } from '../../../../src/protocol/outages/outage-rows.ts'
 import { migrateAlertMember } from '../../../../src/store/migrations/alert-conditions.ts'
 
 const migrate = (member: object) => JSON.parse(migrateAlertMember(JSON.stringify(member)))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { describeLostSecret } from '../../../../src/base/messages/lost-secrets.ts'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { parseStoredSettings } from '../../../../src/notifier/store/settings-sync.ts'
+import { describeLostSecret } from '../../../../src/protocol/messages/lost-secrets.ts'
 import { hasLostSecret } from '../../../../src/settings/framework/lost-secret.ts'
 import { decryptValue, encryptValue } from '../../../../src/store/secrets/cipher.ts'
 import { encryptEdit } from '../../../../src/store/secrets/edits.ts'

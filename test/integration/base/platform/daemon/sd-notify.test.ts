@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { callDaemon } from '../../../../../src/base/http/client/rpc-client.ts'
 import {
   createSystemdNotifier,
   takeActivationSockets,
@@ -10,6 +9,7 @@ import {
 import { createSupervisor } from '../../../../../src/base/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../../../src/base/platform/files.ts'
 import { resolvePaths } from '../../../../../src/base/platform/paths.ts'
+import { callDaemon } from '../../../../../src/http/client/rpc-client.ts'
 import { freshAddresses } from '../../../../support/addresses.ts'
 import { NotifySocket } from '../../../../support/notify-socket.ts'
 import { RunningProgram } from '../../../../support/running-program.ts'

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { MASTER_CHANGE_CAUSES } from '../../../../../src/base/messages/failover-causes.ts'
 import {
   formatFailoverHistory,
   readLastMasterChange,
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../../../../../src/cluster/control/observe/failover-history.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../../../src/protocol/messages/failover-causes.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decodeServerStatus } from '../../../../../src/base/messages/server-status.ts'
 import type { ServerStatusRow } from '../../../../../src/cluster/control/observe/server-status-table.ts'
 import { StatusAgeTracker } from '../../../../../src/cluster/control/observe/status-age-tracker.ts'
+import { decodeServerStatus } from '../../../../../src/protocol/messages/server-status.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 import { A, B, C, D } from '../../../../support/server/model/reports.ts'

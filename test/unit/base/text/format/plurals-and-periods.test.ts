@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { ensurePeriod, stripPeriod } from '../../../../../src/base/text/format/plurals-and-periods.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 
 it.each([
   ['The end time is in the past. Nothing was changed', '.'],

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { resolvePaths } from '../../../../../src/base/platform/paths.ts'
 import { ActionExecutor } from '../../../../../src/cluster/control/act/executor.ts'
 import { ClusterState } from '../../../../../src/cluster/peers/cluster-state.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import { A, B, C, healthy, ORDER, view } from '../../../../support/server/model/reports.ts'
 
 let root: string

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
-import type { ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { ServerReport } from '../../../../../src/protocol/cluster/server-report.ts'
 import {
   A,
   asMaster,

@@ -1,5 +1,5 @@
 import { describe, test } from 'vitest'
-import type { ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { ServerReport } from '../../../../../src/protocol/cluster/server-report.ts'
 import {
   A,
   asMaster,

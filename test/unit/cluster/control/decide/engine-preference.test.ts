@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import { ConditionTimers } from '../../../../../src/cluster/control/observe/condition-timers.ts'
-import { canLoadFrom } from '../../../../../src/cluster/definitions/engine.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
+import { canLoadFrom } from '../../../../../src/protocol/values/engine.ts'
 import {
   REDIS_7,
   REDIS_8,

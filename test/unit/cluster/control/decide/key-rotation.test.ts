@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideKeyStep, evaluateClusterKey } from '../../../../../src/cluster/control/decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
-import type { ClusterKeyReport } from '../../../../../src/cluster/definitions/cluster-key.ts'
+import type { ClusterKeyReport } from '../../../../../src/protocol/cluster/cluster-key.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import {
   A,
   asMaster,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { ControlAction } from '../../../../../src/cluster/control/decide/types.ts'
-import type { PeerPollResult } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { PeerPollResult } from '../../../../../src/protocol/cluster/server-report.ts'
 import {
   A,
   asMaster,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { MIN_PROTOCOL_VERSION } from '../../../../../src/base/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
+import { MIN_PROTOCOL_VERSION } from '../../../../../src/protocol/core/version.ts'
 import {
   A,
   asMaster,

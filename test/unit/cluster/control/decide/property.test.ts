@@ -1,6 +1,5 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import {
   collectMemberReports,
   collectReports,
@@ -9,6 +8,7 @@ import {
 } from '../../../../../src/cluster/control/decide/cluster-facts.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import { anyView } from '../simulator/views.ts'
 
 const RUNS = { numRuns: 8000, seed: 7 }

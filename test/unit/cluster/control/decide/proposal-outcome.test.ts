@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import {
   findProposalOutcome,
   listJoiningServers,
@@ -8,7 +7,8 @@ import {
 import type {
   ClusterChangeProposal,
   ServerReport,
-} from '../../../../../src/cluster/definitions/server-report.ts'
+} from '../../../../../src/protocol/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import {
   A,
   asMaster,

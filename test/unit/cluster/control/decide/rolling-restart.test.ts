@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
-import type { RedisReport } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { RedisReport } from '../../../../../src/protocol/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import {
   A,
   asMaster,

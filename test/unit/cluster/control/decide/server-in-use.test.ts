@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import { listJoiningServers } from '../../../../../src/cluster/control/decide/proposal-outcome.ts'
 import { findListRefusal } from '../../../../../src/cluster/control/decide/server-in-use.ts'
-import type { RedisReport, ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { RedisReport, ServerReport } from '../../../../../src/protocol/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import {
   A,
   asMaster,

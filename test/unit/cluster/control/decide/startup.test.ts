@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest'
 import type { ControlAction } from '../../../../../src/cluster/control/decide/types.ts'
-import type { ServerReport } from '../../../../../src/cluster/definitions/server-report.ts'
+import type { ServerReport } from '../../../../../src/protocol/cluster/server-report.ts'
 import {
   A,
   asMaster,

@@ -1,12 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { formatPendingChanges, listPendingChanges } from '../../../../../src/admin/core/pending-changes.ts'
 import { buildHealthSnapshot } from '../../../../../src/app/cts-auth/health-snapshot.ts'
-import { serverStatuses } from '../../../../../src/base/messages/server-status.ts'
-import {
-  formatPendingChanges,
-  listPendingChanges,
-} from '../../../../../src/cluster/api/core/pending-changes.ts'
 import type { ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
 import { buildServerDetail } from '../../../../../src/cluster/control/observe/server-detail.ts'
 import {
@@ -14,10 +10,11 @@ import {
   formatServerTable,
   toServersJson,
 } from '../../../../../src/cluster/control/observe/server-status-table.ts'
-import type { PeerPollResult } from '../../../../../src/cluster/definitions/server-report.ts'
 import { checkClusterHealth } from '../../../../../src/cluster/health/cluster-check.ts'
 import { evaluateProbe } from '../../../../../src/cluster/health/probes.ts'
 import { getWriteOutageReason } from '../../../../../src/notifier/write-state.ts'
+import type { PeerPollResult } from '../../../../../src/protocol/cluster/server-report.ts'
+import { serverStatuses } from '../../../../../src/protocol/messages/server-status.ts'
 import {
   A,
   asMaster,

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
-import type { ControllerReason } from '../../../../../src/base/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/cluster/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/cluster/control/decide/types.ts'
+import type { ControllerReason } from '../../../../../src/protocol/messages/controller-reasons.ts'
 import {
   A,
   configuredServer,

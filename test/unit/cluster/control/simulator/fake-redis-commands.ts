@@ -1,5 +1,5 @@
-import { UnexpectedError } from '../../../../../src/base/http/unexpected-error.ts'
 import { FENCED_MASTER_ADDRESS } from '../../../../../src/cluster/redis/config.ts'
+import { UnexpectedError } from '../../../../../src/http/unexpected-error.ts'
 import { REPLICA_USER, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { type ModelAccounts, toPassword } from './accounts.ts'
 import type { ModelRedis, StoreData } from './redis.ts'

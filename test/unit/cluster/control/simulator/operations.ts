@@ -3,7 +3,7 @@ import { findClusterProblem, findLockedOutMember, findStandaloneProblem } from '
 import { ADDRESSES, THREE, World } from './world.ts'
 
 const [A, B, C, D] = ADDRESSES
-/** See cluster/api/commands/step-down.ts. */
+/** See admin/cluster/step-down.ts. */
 const STEP_DOWN_TIMEOUT_MS = 12_000
 
 /** Something that the control loops carry out in several steps. */

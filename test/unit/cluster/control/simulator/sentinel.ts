@@ -1,6 +1,6 @@
 import type { ClusterSecrets } from '../../../../../src/base/config/secrets.ts'
-import type { SentinelReport } from '../../../../../src/cluster/definitions/server-report.ts'
 import type { SentinelConfigParams } from '../../../../../src/cluster/redis/config.ts'
+import type { SentinelReport } from '../../../../../src/protocol/cluster/server-report.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { ModelRedis } from './redis.ts'

@@ -7,7 +7,7 @@ import type {
   PeerPollResult,
   RedisReport,
   ServerReport,
-} from '../../../../../src/cluster/definitions/server-report.ts'
+} from '../../../../../src/protocol/cluster/server-report.ts'
 import {
   A,
   B,

@@ -5,8 +5,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../../../lab/cluster/server.ts'
 import { HistoryChecker } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
-import { batchLineEncoders } from '../../../../../src/base/protocol/batch.ts'
 import { HistoryDb } from '../../../../../src/history/storage/history-db.ts'
+import { batchLineEncoders } from '../../../../../src/protocol/core/batch.ts'
 
 let folder: string
 beforeEach(() => {

@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from 'node:util'
+import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
+import { ABANDONED_AFTER_MS, type PlannedChange } from '../../protocol/change-gate/change.ts'
+import {
+  beginRequestSchema,
+  createChangeRefusal,
+  parseChangeRequest,
+} from '../../protocol/change-gate/requests.ts'
+import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { changeSetting } from '../../settings/changes/schema.ts'
+import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../settings/registry.ts'
+import { snapshotSetting } from '../../settings/snapshots/schema.ts'
+import { readNamedRecord, readNamedRecords } from '../../store/settings/read.ts'
+import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
+import { readAgents } from '../core/host-patterns.ts'
+import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, removeChange } from './records.ts'
+
+/** Records the start of a change, and opens its window. A repeated request keeps the first start. */
+export async function beginChange(
+  deps: ChangeGateDeps,
+  body: object,
+  { user }: ChangeCaller,
+): Promise<CommandResult[]> {
+  const { silence: silenceMs, ...request } = parseChangeRequest(beginRequestSchema, body)
+  const { name, nodes } = request
+  const agents = await readAgents(deps)
+  const unmatched = nodes?.split(',').find((pattern) => !agents.some(createNodeMatcher(pattern)))
+  if (unmatched) throw createChangeRefusal(`No node matches ${unmatched}. See: netq show agents`)
+  if (await readNamedRecord(await openLocalStore(deps), snapshotSetting, name))
+    throw new ApiError(apiErrors.create('moment-taken', { name }))
+  const draft = { ...request, hasSilence: silenceMs !== undefined, created: Date.now(), by: user }
+  const { change, isNew } = await storeChange(deps, draft)
+  const started = commandResults.create(isNew ? 'change-begun' : 'change-already-open', {
+    name,
+    time: change.time,
+  })
+  if (silenceMs === undefined) return [started]
+  const until = Date.now() + silenceMs
+  try {
+    await deps.windows.open(change, until)
+  } catch (error) {
+    // A refusal says that nothing was changed.
+    if (isNew && error instanceof ApiError)
+      await writeSetting(deps, 'configuration', buildDeleteEdit(changeSetting, name))
+    throw error
+  }
+  return [started, commandResults.create('change-silenced', { nodes: nodes!, time: until })]
+}
+
+const listOptions = ({ nodes, hasSilence, expect, ignore }: PlannedChange) => [
+  nodes,
+  hasSilence,
+  expect,
+  ignore,
+]
+
+/** Starts over whenever another request has written first. */
+async function storeChange(deps: ChangeGateDeps, draft: Omit<PlannedChange, 'time'>) {
+  const { name } = draft
+  for (;;) {
+    const change = changeSetting.schema.parse({ ...draft, time: await awaitMasterTime(deps) })
+    const existing = await readNamedRecord(await openLocalStore(deps), changeSetting, name)
+    if (existing && !existing.report) {
+      if (isDeepStrictEqual(listOptions(existing), listOptions(change)))
+        return { change: existing, isNew: false }
+      throw new ApiError(apiErrors.create('change-open', { name }))
+    }
+    // The retry of a failed job would take the damage for the starting point, and pass.
+    if (existing && existing.report?.verdict !== 'passed')
+      throw new ApiError(apiErrors.create('change-not-passed', { name }))
+    if (existing) await deps.windows.close(existing)
+    const edit = existing
+      ? buildReplaceEdit(changeSetting, change, existing)
+      : buildAddEdit(changeSetting, change)
+    const { outcome } = await writeSetting(deps, 'configuration', edit)
+    if (outcome === 'OK') return { change, isNew: true }
+    if (outcome === 'FULL') await removeOldest(deps, change.time)
+  }
+}
+
+/** Spares the changes that are in progress, unless all are. */
+async function removeOldest(deps: ChangeGateDeps, now: number): Promise<void> {
+  const changes = await readNamedRecords(await openLocalStore(deps), changeSetting)
+  if (changes.length < changeSetting.maxRecords) return
+  const finished = changes.findLast(({ report, time }) => report || now - time > ABANDONED_AFTER_MS)
+  await removeChange(deps, finished ?? changes.at(-1)!)
+}

@@ -1,0 +1,29 @@
+// Generated from ../../settings/index.ts by `npm run docs`. Do not edit.
+
+import { registerAuditSyslogRoutes } from './audit-syslog/handlers.ts'
+import { registerBlueprintRoutes } from './blueprint/handlers.ts'
+import { registerDeviceRoutes } from './devices/handlers.ts'
+import { registerEnrollmentRoutes } from './enrollment/handlers.ts'
+import { enrollmentHooks } from './enrollment/section.ts'
+import { registerIntentRoutes } from './intent/handlers.ts'
+import { registerLabelRoutes } from './labels/handlers.ts'
+import { registerLimitRoutes } from './limits/handlers.ts'
+import { readAccessHooks } from './read-access/section.ts'
+import { registerSiteRoutes } from './sites/handlers.ts'
+import { registerSsoSettingRoutes } from './sso/handlers.ts'
+import { registerThresholdRoutes } from './thresholds/handlers.ts'
+
+export const settingHandlers = [
+  registerEnrollmentRoutes,
+  registerLimitRoutes,
+  registerLabelRoutes,
+  registerIntentRoutes,
+  registerDeviceRoutes,
+  registerSiteRoutes,
+  registerThresholdRoutes,
+  registerBlueprintRoutes,
+  registerAuditSyslogRoutes,
+  registerSsoSettingRoutes,
+]
+
+export const scalarSettingHooks = [readAccessHooks, enrollmentHooks]

@@ -1,0 +1,172 @@
+import { formatAge } from '../base/text/format/duration.ts'
+import { formatShortList } from '../base/text/format/short-list.ts'
+import { formatIsoSeconds } from '../base/text/parse/time.ts'
+import type { NetworkState } from '../network/state/network-state.ts'
+import { ALERTS_DUTY, describeHandover, isUnreachable } from '../protocol/alerts/duties.ts'
+import {
+  computeFreeSpaceFractions,
+  LOW_FREE_SPACE_FRACTION,
+} from '../protocol/cluster/cluster-view-schema.ts'
+import { classifyCertificate } from '../protocol/cluster/installed-certificate.ts'
+import type { ClusterView } from '../protocol/cluster/local-api.ts'
+import { isRedisUnresponsive, serverStatuses } from '../protocol/messages/server-status.ts'
+import { checkSpecs } from '../protocol/query/check-specs.ts'
+import { type ReportedProblem, toFinding } from './engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from './engine/types.ts'
+
+/** An agent that reached the master more recently than this has found it again. */
+const MIN_SILENCE_MS = 10_000
+
+type Server = ClusterView['servers'][number]
+type Backups = NonNullable<Server['backups']>
+type Problem = ReportedProblem
+
+const CERTIFICATE_WARNING_MS = 30 * 86_400_000
+/** A larger skew makes displayed timestamps unreliable. */
+const MAX_CLOCK_SKEW_MS = 5000
+/** Allows for the duration of a backup and its 5-minute timer. */
+const BACKUP_GRACE_MS = 15 * 60_000
+
+/** Checks the telemetry servers, using the reports that they exchange. */
+export const clusterCheck: CheckDefinition = {
+  line: checkSpecs.cluster,
+  target: 'servers',
+  reads: [],
+  columns: {},
+  summary: [
+    ['Total Servers', 'totalServerCount', 'nodes'],
+    ['Failed Servers', 'failedServerCount', 'failedNodes'],
+    ['Unknown Servers', 'unknownServerCount', 'unknownNodes'],
+  ],
+  tests: [
+    createServerTest('Writes, Copy, Quorum', ({ status }) =>
+      status.code === 'ok' ? [] : [serverStatuses.format(status)],
+    ),
+    createServerTest('Memory and Disk', ({ room }) => {
+      if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
+      return Object.entries(computeFreeSpaceFractions(room)).flatMap(([resource, free]) =>
+        free < LOW_FREE_SPACE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
+      )
+    }),
+    createServerTest('Certificate', (server, _, at) => [
+      ...checkIdentity(server, at),
+      ...checkInstalledCertificate(server, at),
+    ]),
+    createServerTest('Backups', checkBackups),
+    createServerTest('Clock', ({ clock }, { servers }) => {
+      const master = servers.find(({ role }) => role === 'master')
+      if (clock === undefined || master?.clock === undefined)
+        return [{ unknown: 'no clock reading from this server or from the master' }]
+      const skewMs = clock - master.clock
+      if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
+      return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
+    }),
+    createServerTest('Notifier', (server, view, at) => [
+      ...checkNotifier(server, view),
+      ...checkChannels(server, view, at),
+    ]),
+    createServerTest('Agent Access', (server, _view, _at, snapshot) => checkAgentAccess(server, snapshot)),
+  ],
+}
+
+function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] {
+  const { role, notifierSilentSeconds: seconds, checksColdSeconds, isDrill } = server
+  if (isDrill) return ['holds a restore drill: no notifications are being sent']
+  const evaluation =
+    role === 'master' ? duties.find(({ name, cause }) => name === ALERTS_DUTY && cause) : undefined
+  if (seconds !== undefined) {
+    const asMaster = evaluation ? `${evaluation.server} has taken over` : 'no notifications are being sent'
+    const effect = role === 'master' ? asMaster : 'it would not page as the master'
+    return [`notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`]
+  }
+  // A master that has recovered waits a while before it resumes.
+  if (evaluation?.cause === 'restarting' || evaluation?.failures.some((one) => one.server === server.server))
+    return [
+      `${evaluation.server} evaluates the alerts, because ${describeHandover(evaluation, server.server)}`,
+    ]
+  if (checksColdSeconds === undefined) return []
+  const age = formatAge(checksColdSeconds * 1000)
+  return [{ unknown: `netqd has not completed the checks for ${age}: it may page late as the master` }]
+}
+
+/** A channel that another server reaches is no failure: nothing but a notification could end it. */
+function checkChannels({ server }: Server, { duties = [] }: ClusterView, at: number): Problem[] {
+  return duties.flatMap((duty) => {
+    const failure = isUnreachable(duty, at) && duty.failures.find((one) => one.server === server)
+    return failure ? `no server can deliver to the channel ${duty.name}: ${failure.problem}` : []
+  })
+}
+
+function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {
+  if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
+  return end - at > CERTIFICATE_WARNING_MS ? [] : [`certificate ${formatExpiry(end, at)}`]
+}
+
+function checkInstalledCertificate({ installedCertificate: installed }: Server, at: number): Problem[] {
+  if (!installed || classifyCertificate(installed, at) === 'valid') return []
+  return [`installed HTTPS certificate ${formatExpiry(installed.validUntil, at)}`]
+}
+
+const formatExpiry = (end: number, at: number) =>
+  `${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}`
+
+function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
+  if (!backups) return [{ unknown: 'backup status not reported yet' }]
+  const { every, since, onMaster } = backups
+  if (onMaster && role !== 'master') return []
+  // A newly promoted master continues the previous master's backups.
+  const schedules = (onMaster ? servers : [{ backups }]).flatMap((server) => server.backups ?? [])
+  const checkAge = (label: string, getTime: (status: Backups) => number | undefined): Problem[] => {
+    const timesMs = schedules.flatMap((schedule) => getTime(schedule) ?? [])
+    const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
+    const isOverdue = at - (last ?? since) > 2 * every + BACKUP_GRACE_MS
+    if (last !== undefined)
+      return isOverdue ? [`last ${label} was ${formatAge(at - last)} ago (overdue)`] : []
+    return [isOverdue ? `no ${label} has ever completed` : { unknown: `first ${label} has not run yet` }]
+  }
+  const storeProblems = checkAge('backup', ({ last }) => last)
+  // The history is backed up only after the store, so one finding reports both.
+  if (storeProblems.length > 0 || !backups.history) return storeProblems
+  return checkAge('history backup', ({ history }) => history?.last)
+}
+
+/** Creates a test that runs on each server. An unresponsive server is reported as unknown. */
+function createServerTest(
+  name: string,
+  findProblems: (server: Server, view: ClusterView, at: number, snapshot: NetworkState) => readonly Problem[],
+): CheckTest {
+  return {
+    name,
+    needs: [],
+    createEvaluator: (snapshot) => (address) => {
+      const server = snapshot.servers!.servers.find((candidate) => candidate.server === address)!
+      const problems = isRedisUnresponsive(server.status)
+        ? [{ unknown: describeUnresponsive(server) }]
+        : findProblems(server, snapshot.servers!, snapshot.at, snapshot)
+      return { checked: 1, findings: problems.map((problem) => toFinding(problem)) }
+    },
+  }
+}
+
+function describeUnresponsive({ status }: Server): string {
+  const text = serverStatuses.format(status)
+  return status.code === 'unreachable' ? `server is ${text}` : `server is not responding: ${text}`
+}
+
+const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))}%`
+
+/** Returns a finding if running agents cannot connect to this server. */
+function checkAgentAccess(
+  { server, role }: ClusterView['servers'][number],
+  snapshot: NetworkState,
+): string[] {
+  const searching = new Set(snapshot.servers!.servers.flatMap(({ searchingAgents = [] }) => searchingAgents))
+  const hostnames = snapshot.hostnames.filter((hostname) => {
+    const { info, seen } = snapshot.getAgent(hostname)!
+    if (role === 'master') return searching.has(hostname) && snapshot.at - seen > MIN_SILENCE_MS
+    return info.unreachableServers?.includes(server) && snapshot.getLiveness(hostname)?.status === 'Fresh'
+  })
+  if (hostnames.length === 0) return []
+  const names = formatShortList(hostnames)
+  return [`cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check port 6379`]
+}

@@ -1,0 +1,22 @@
+import type { HistoryAccess } from '../../history/read/history-access.ts'
+import type { AlertMember } from '../../protocol/alerts/alert.ts'
+import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
+import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
+import type { IntentRule } from '../../settings/intent/schema.ts'
+import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
+
+/** The data that checks can read. The methods reject while their source is unavailable. */
+export interface CheckSources {
+  readonly store: StoreReader
+  readonly history: HistoryAccess
+  /** Rules for failures that checks should ignore. */
+  suppressions(): Promise<readonly CheckSuppression[]>
+  /** The checks' current conditions. Absent for an earlier time, because the history lacks them. */
+  alertMembers?(selection: 'all' | 'accepted'): Promise<readonly AlertMember[]>
+  /** The expected topology, or undefined if none is configured. */
+  blueprint(): Promise<readonly ExpectedCable[] | undefined>
+  /** The rules that operators have declared, including those of the scheduled traces. */
+  intent(): Promise<readonly IntentRule[]>
+  customChecks(): Promise<readonly CustomCheck[]>
+}

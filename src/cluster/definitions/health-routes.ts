@@ -1,5 +1,0 @@
-/** The route of port 9003 that netq itself probes, with GET. cluster/health/http.ts has the others. */
-
-import type { Route } from '../../base/protocol/route.ts'
-
-export const healthProbeRoute = { path: '/health' } satisfies Route

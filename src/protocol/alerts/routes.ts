@@ -1,0 +1,58 @@
+import type { AdminRoute, Zod } from '../core/route.ts'
+import { describeTokenCaller } from '../core/route.ts'
+
+/** The handler checks the values, with the same errors for the CLI and the REST API. */
+const buildAlertSchema = (z: Zod) =>
+  z.object({ id: z.unknown().optional(), comment: z.unknown().optional() }).catch({})
+
+export const acknowledgeAlertRoute = {
+  path: '/v1/alerts/ack',
+  role: 'operator',
+  auditName: 'netq ack alert',
+  schema: buildAlertSchema,
+} satisfies AdminRoute
+
+export const unacknowledgeAlertRoute = {
+  path: '/v1/alerts/unack',
+  role: 'operator',
+  auditName: 'netq unack alert',
+  schema: buildAlertSchema,
+} satisfies AdminRoute
+
+export const acceptAlertRoute = {
+  path: '/v1/alerts/accept',
+  role: 'operator',
+  auditName: 'netq accept alert',
+  schema: buildAlertSchema,
+} satisfies AdminRoute
+
+export const alertByTokenRoute = {
+  path: '/v1/alerts/by-token',
+  role: 'service',
+  auditName: 'acknowledgment by API token',
+  schema: (z) =>
+    z.object({
+      ...describeTokenCaller(z),
+      do: z.enum(['ack', 'unack', 'accept']),
+      id: z.string().max(100),
+      comment: z.unknown().optional(),
+    }),
+  invalid: 'invalid acknowledgment',
+} satisfies AdminRoute
+
+/** `id` is that of one loss, or `all`. */
+export const acceptLossRoute = {
+  path: '/v1/baseline/accept',
+  role: 'operator',
+  auditName: 'netq accept loss',
+  schema: (z) => z.object({ id: z.string().toLowerCase().regex(LOSS_SELECTOR_PATTERN) }),
+  invalid: { code: 'bad-loss-id', facts: {} },
+} satisfies AdminRoute
+
+export const LOSS_SELECTOR_PATTERN = /^([0-9a-f]{6}|all)$/
+
+export const learnBaselineRoute = {
+  path: '/v1/baseline/learn',
+  role: 'administrator',
+  auditName: 'netq learn baseline',
+} satisfies AdminRoute

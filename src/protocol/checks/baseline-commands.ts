@@ -1,0 +1,33 @@
+/** The peer call with which a server has the master accept losses or learn the baseline. */
+
+import { z } from 'zod'
+import { alertIdSchema } from '../alerts/acknowledgment.ts'
+import { LOSS_SELECTOR_PATTERN } from '../alerts/routes.ts'
+import { safeTextSchema } from '../values/schemas.ts'
+
+/** The time that the master waits for its netqd, which may first have to load the network. */
+export const BASELINE_QUERY_TIMEOUT_MS = 45_000
+/** Further accepted losses are only counted. */
+export const MAX_LISTED_LOSSES = 1000
+export const MAX_BASELINE_RESPONSE_BYTES = 16_000_000
+
+/** These are also the arguments of `EDIT_BASELINE_QUERY`. */
+export const baselineCommandSchema = z.union([
+  z.object({ accept: z.string().regex(LOSS_SELECTOR_PATTERN) }),
+  z.object({ alert: alertIdSchema }),
+  z.object({ learn: z.literal(true) }),
+])
+export type BaselineCommand = z.infer<typeof baselineCommandSchema>
+
+export const baselineOutcomeSchema = z.union([
+  z.object({
+    accepted: z
+      .array(z.object({ id: safeTextSchema, hostname: safeTextSchema, reason: safeTextSchema }))
+      .max(MAX_LISTED_LOSSES),
+    acceptedCount: z.int().min(0),
+    destinations: z.int().min(0),
+  }),
+  // Why the master changed nothing. An error response would leave that open.
+  z.object({ problem: safeTextSchema }),
+])
+export type BaselineOutcome = z.infer<typeof baselineOutcomeSchema>

@@ -1,7 +1,0 @@
-import { scalarSettings } from '../generated/scalar-settings.ts'
-import type { ScalarSetting } from './scalar-setting.ts'
-
-export type ScalarSettingName = (typeof scalarSettings)[number]['name']
-
-/** All scalar settings, in help order. This is apart from registry.ts, because the CLI must not load zod. */
-export const SCALAR_SETTINGS: readonly ScalarSetting<string, ScalarSettingName>[] = scalarSettings

@@ -1,0 +1,76 @@
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { beginChange } from '../../../src/admin/change-gate/begin.ts'
+import { endChange } from '../../../src/admin/change-gate/end.ts'
+import type { ChangeGateDeps } from '../../../src/admin/change-gate/records.ts'
+import type { PlannedChange } from '../../../src/protocol/change-gate/change.ts'
+import { createChangeRefusal } from '../../../src/protocol/change-gate/requests.ts'
+import { changeSetting } from '../../../src/settings/changes/schema.ts'
+import { readNamedRecords } from '../../../src/store/settings/read.ts'
+import { buildSampleChange } from '../../support/query/sample-change.ts'
+import { startThresholdStore, type ThresholdStore } from '../../support/threshold-store.ts'
+
+const caller = { user: 'alice', isConnected: () => true }
+const fakeWindows = {
+  open: () => Promise.reject(createChangeRefusal('Too many silences')),
+  close: async () => {},
+}
+let store: ThresholdStore
+let deps: ChangeGateDeps
+let fakeHeartbeat: NodeJS.Timeout
+beforeAll(async () => {
+  store = await startThresholdStore()
+  deps = { ...store.deps, paths: store.paths, windows: fakeWindows }
+  const { redis, keys } = store.handle
+  fakeHeartbeat = setInterval(() => redis.hset(keys.cluster, 'marker-time', Date.now()).catch(() => {}), 20)
+  await store.addAgent('leaf01')
+})
+afterAll(() => {
+  clearInterval(fakeHeartbeat)
+  return store.stop()
+})
+const getKey = () => store.handle.keys.control(changeSetting.key)
+beforeEach(async () => void (await store.handle.redis.del(getKey())))
+
+const begin = (options = {}) => beginChange(deps, { name: 'work', ...options }, caller)
+const save = (change: PlannedChange) => store.handle.redis.hset(getKey(), change.name, JSON.stringify(change))
+const list = () => readNamedRecords(store.handle, changeSetting)
+
+it('makes room by dropping the oldest changes that are not in progress', async () => {
+  const now = Date.now()
+  await save({ ...buildSampleChange(now - 2 * 86_400_000, 'abandoned'), report: undefined })
+  await save({ ...buildSampleChange(now - 3_600_000, 'running'), report: undefined })
+  for (let i = 1; i <= 198; i++) await save(buildSampleChange(now - i, `old-${i}`))
+  for (const name of ['a', 'b']) await begin({ name })
+  const names = (await list()).map(({ name }) => name)
+  expect([names.length, ...names.slice(0, 2), ...names.slice(-2)]).toEqual([
+    200,
+    'b',
+    'a',
+    'old-197',
+    'running',
+  ])
+})
+
+it('reuses the name of a change that passed, but not of one that is open with other options', async () => {
+  await save(buildSampleChange(Date.now(), 'work'))
+  await begin()
+  const changes = await list()
+  expect(changes[0]!.report).toBeUndefined()
+  await begin()
+  await expect(begin({ nodes: 'leaf01' })).rejects.toThrow('with other options')
+  expect(await list()).toEqual(changes)
+})
+
+it('stores nothing if the silence is refused', async () => {
+  await expect(begin({ silence: '1h' })).rejects.toThrow('needs `nodes`')
+  await expect(begin({ nodes: 'leaf01', silence: '1h' })).rejects.toThrow('Too many silences')
+  expect(await list()).toEqual([])
+})
+
+it('leaves a change open if the server has no history', async () => {
+  const change = { ...buildSampleChange(Date.now(), 'work'), report: undefined }
+  await save(change)
+  const request = { name: 'work', timeout: '30s', since: change.time / 1000 }
+  await expect(endChange(deps, request, caller)).rejects.toThrow(/could not be evaluated: .*history/i)
+  expect(await list()).toEqual([change])
+})

@@ -1,0 +1,57 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { findWritableServer, pollForMaster } from '../../../../src/admin/core/cluster-poll.ts'
+import { writeSetting } from '../../../../src/admin/core/forward-to-master.ts'
+import { configuredServer } from '../../../support/server/model/reports.ts'
+
+const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
+const [MASTER, SELF] = order
+const LATE = { unreachable: { code: 'no-answer', facts: { server: MASTER, ms: 1200 } } }
+
+function buildReport(ip, redis) {
+  const base = configuredServer(ip, order)
+  const desired = { order, clusterId: 'x', generation: 1, formed: true }
+  return { ...base, desired, redis: { ...base.redis, ...redis } }
+}
+const replica = (linkUp) => buildReport(SELF, { role: 'replica', follows: MASTER, linkUp })
+const lateReplica = { ...replica(true), redis: undefined, redisProblem: 'no response within 0.5 s' }
+
+/** A fake controller, whose first polls lack the master's report. */
+function createController(mine, latePolls) {
+  const master = { report: buildReport(MASTER, { role: 'master' }) }
+  const pollPeers = vi.fn(async () => new Map([[MASTER, latePolls-- > 0 ? LATE : master]]))
+  return { report: async () => mine, pollPeers }
+}
+
+async function settle(promise) {
+  await vi.runAllTimersAsync()
+  return promise
+}
+const findMaster = async (controller) => findWritableServer(await settle(pollForMaster({ controller })))?.ip
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+test.each([
+  ['is linked to it', replica(true)],
+  ['is late too', lateReplica],
+])('a master whose report is late is found if the local Redis %s', async (_, mine) => {
+  expect(await findMaster(createController(mine, 3))).toBe(MASTER)
+})
+
+test('one poll is enough if it shows the master, or a replica that has lost it', async () => {
+  const controllers = [createController(replica(true), 0), createController(replica(false), 1)]
+  expect([await findMaster(controllers[0]), await findMaster(controllers[1])]).toEqual([MASTER, undefined])
+  for (const { pollPeers } of controllers) expect(pollPeers).toHaveBeenCalledOnce()
+})
+
+test('the wait ends if the cts-auth of the master stays silent', async () => {
+  expect(await findMaster(createController(replica(true), Infinity))).toBeUndefined()
+})
+
+test('a change is saved although the report of the master was late', async () => {
+  const peers = { writeSetting: vi.fn(async () => 'saved') }
+  const view = async () => ({ self: SELF, formed: true, servers: [{ server: SELF, role: 'replica' }] })
+  const deps = { self: SELF, controller: createController(replica(true), 1), peers, view }
+  expect(await settle(writeSetting(deps, 'logins', {}))).toBe('saved')
+  expect(peers.writeSetting).toHaveBeenCalledWith(MASTER, 'logins', {})
+})
