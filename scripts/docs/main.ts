@@ -1,4 +1,4 @@
-/** `npm run docs` writes the lists of src/settings/generated, and the generated pages of docs/reference. */
+/** `npm run docs` writes the lists of the settings, and the generated pages of docs/reference. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readFileIfExists } from '../../src/base/platform/files.ts'

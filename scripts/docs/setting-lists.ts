@@ -1,14 +1,14 @@
-import { join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { readFileIfExists } from '../../src/base/platform/files.ts'
-import { SETTING_DIRECTORIES } from '../../src/settings/index.ts'
+import { SETTING_NAMES } from '../../src/settings/index.ts'
 
-const SETTINGS_PATH = join(import.meta.dirname, '../../src/settings')
-const HEADER = '// Generated from ../index.ts by `npm run docs`. Do not edit.'
+const SOURCE_PATH = join(import.meta.dirname, '../../src')
+const HEADER = '// Generated from src/settings/index.ts by `npm run docs`. Do not edit.'
 
 /** One exported constant of a generated file. */
 interface SettingList {
   readonly name: string
-  /** The file of a setting's directory that is searched. */
+  /** The file below `src` that is searched. `*` stands for the name of each setting. */
   readonly file: string
   /** Finds the exports that belong in the list. Its group is the export's name. */
   readonly pattern: RegExp
@@ -17,51 +17,66 @@ interface SettingList {
 }
 
 const LISTS_BY_FILE: Readonly<Record<string, readonly SettingList[]>> = {
-  'scalar-settings.ts': [
-    { name: 'scalarSettings', file: 'schema.ts', pattern: /^export const (\w+) = defineScalarSetting\(/gm },
+  'settings/scalar-settings.generated.ts': [
+    {
+      name: 'scalarSettings',
+      file: 'settings/*/schema.ts',
+      pattern: /^export const (\w+) = defineScalarSetting\(/gm,
+    },
   ],
-  'stored-settings.ts': [
+  'settings/stored-settings.generated.ts': [
     {
       name: 'storedSettings',
-      file: 'schema.ts',
+      file: 'settings/*/schema.ts',
       pattern: /^export const (\w+): (?:NamedSetting\w+|SettingStorage)</gm,
     },
   ],
-  'messages.ts': [
-    { name: 'settingErrors', file: 'messages.ts', pattern: /^export const (\w+Errors)\b/gm, isMerged: true },
+  'protocol/messages/settings/all.generated.ts': [
+    {
+      name: 'settingErrors',
+      file: 'protocol/messages/settings/*.ts',
+      pattern: /^export const (\w+Errors)\b/gm,
+      isMerged: true,
+    },
     {
       name: 'settingResults',
-      file: 'messages.ts',
+      file: 'protocol/messages/settings/*.ts',
       pattern: /^export const (\w+Results)\b/gm,
       isMerged: true,
     },
   ],
-  'handlers.ts': [
+  'admin/settings/handlers.generated.ts': [
     {
       name: 'settingHandlers',
-      file: 'server/handlers.ts',
+      file: 'admin/settings/*/handlers.ts',
       pattern: /^export function (register\w+Routes)\(/gm,
     },
     {
       name: 'scalarSettingHooks',
-      file: 'section.ts',
+      file: 'admin/settings/*/section.ts',
       pattern: /^export const (\w+): ScalarSettingHooks\b/gm,
     },
   ],
-  'sections.ts': [{ name: 'settingSections', file: 'section.ts', pattern: /^export const (\w+Section)\b/gm }],
-  'section-forms.ts': [
-    { name: 'settingForms', file: 'section-form.ts', pattern: /^export const (\w+Form)\b/gm },
+  'admin/settings/sections.generated.ts': [
+    {
+      name: 'settingSections',
+      file: 'admin/settings/*/section.ts',
+      pattern: /^export const (\w+Section)\b/gm,
+    },
   ],
-  'commands.ts': [
-    { name: 'settingCommands', file: 'commands.ts', pattern: /^export const (\w+Commands)\b/gm },
+  'settings/section-forms.generated.ts': [
+    { name: 'settingForms', file: 'settings/*/section-form.ts', pattern: /^export const (\w+Form)\b/gm },
+  ],
+  'cli/settings/commands.generated.ts': [
+    { name: 'settingCommands', file: 'cli/settings/*.ts', pattern: /^export const (\w+Commands)\b/gm },
   ],
 }
 
 /** Reads the source as text, because importing it would load the lists that are being replaced. */
 function findExports({ file, pattern }: SettingList): { name: string; path: string }[] {
-  return SETTING_DIRECTORIES.flatMap((directory) => {
-    const path = `${directory}/${file}`
-    const source = readFileIfExists(join(SETTINGS_PATH, path)) ?? ''
+  return SETTING_NAMES.flatMap((setting) => {
+    const path = file.replace('*', setting)
+    const source = readFileIfExists(join(SOURCE_PATH, path)) ?? ''
     return [...source.matchAll(pattern)].map((match) => ({ name: match[1]!, path }))
   })
 }
@@ -72,15 +87,15 @@ function renderConstant(list: SettingList): string {
   return `export const ${list.name} = ${body}\n`
 }
 
-function renderFile(lists: readonly SettingList[]): string {
-  const imports = lists.flatMap(findExports).map(({ name, path }) => `import { ${name} } from '../${path}'\n`)
+function renderFile(file: string, lists: readonly SettingList[]): string {
+  const imports = lists.flatMap(findExports).map(({ name, path }) => {
+    const specifier = relative(dirname(file), path)
+    return `import { ${name} } from './${specifier}'\n`
+  })
   return [`${HEADER}\n${imports.join('')}`, ...lists.map(renderConstant)].join('\n')
 }
 
 /** The renderer of each generated list, by its path in the repository. */
 export const GENERATED_SETTING_LISTS: Readonly<Record<string, () => string>> = Object.fromEntries(
-  Object.entries(LISTS_BY_FILE).map(([file, lists]) => [
-    `src/settings/generated/${file}`,
-    () => renderFile(lists),
-  ]),
+  Object.entries(LISTS_BY_FILE).map(([file, lists]) => [`src/${file}`, () => renderFile(file, lists)]),
 )

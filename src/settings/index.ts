@@ -1,8 +1,8 @@
 /**
- * The directories of all settings, in the order of the help and of the configuration file, in which a section
- * may refer to those before it. After a change, run `npm run docs`, which rewrites the lists in `generated/`.
+ * All settings, in the order of the help and of the configuration file, in which a section may refer to those
+ * before it. After a change, run `npm run docs`, which rewrites the files `*.generated.ts`.
  */
-export const SETTING_DIRECTORIES: readonly string[] = [
+export const SETTING_NAMES: readonly string[] = [
   'read-access',
   'probes',
   'flow-learning',

@@ -1,11 +1,12 @@
-// Generated from ./index.ts by `npm run docs`. Do not edit.
-
-import { alertNotificationsSetting, alertSeveritySetting, flapHoldSetting } from './alerts/schema.ts'
-import { enrollmentSetting } from './enrollment/schema.ts'
+// Generated from src/settings/index.ts by `npm run docs`. Do not edit.
+import { readAccessSetting } from './read-access/schema.ts'
+import { probesSetting } from './probes/schema.ts'
 import { flowLearningSetting } from './flow-learning/schema.ts'
 import { passiveLossSetting } from './passive-loss/schema.ts'
-import { probesSetting } from './probes/schema.ts'
-import { readAccessSetting } from './read-access/schema.ts'
+import { enrollmentSetting } from './enrollment/schema.ts'
+import { alertNotificationsSetting } from './alerts/schema.ts'
+import { alertSeveritySetting } from './alerts/schema.ts'
+import { flapHoldSetting } from './alerts/schema.ts'
 
 export const scalarSettings = [
   readAccessSetting,

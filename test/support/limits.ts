@@ -13,10 +13,8 @@ export interface Limit {
   readonly value: number
 }
 
-const CHECK_DIRECTORIES = ['check-engine', 'checks', 'flows', 'monitor', 'reachability', 'redundancy']
-
 /** The source files of the network model and the checks. */
-export const LIMITED_SOURCES = ['network', ...CHECK_DIRECTORIES.map((name) => `detect/${name}`)]
+export const LIMITED_SOURCES = ['network', 'checks']
   .flatMap((directory) => readdirSync(join(SOURCE, directory), { recursive: true, withFileTypes: true }))
   .filter(({ name }) => name.endsWith('.ts'))
   .map(({ parentPath, name }) => ({

@@ -1,17 +1,16 @@
-// Generated from ../../settings/index.ts by `npm run docs`. Do not edit.
-
-import { registerAuditSyslogRoutes } from './audit-syslog/handlers.ts'
-import { registerBlueprintRoutes } from './blueprint/handlers.ts'
-import { registerDeviceRoutes } from './devices/handlers.ts'
+// Generated from src/settings/index.ts by `npm run docs`. Do not edit.
 import { registerEnrollmentRoutes } from './enrollment/handlers.ts'
-import { enrollmentHooks } from './enrollment/section.ts'
-import { registerIntentRoutes } from './intent/handlers.ts'
-import { registerLabelRoutes } from './labels/handlers.ts'
 import { registerLimitRoutes } from './limits/handlers.ts'
-import { readAccessHooks } from './read-access/section.ts'
+import { registerLabelRoutes } from './labels/handlers.ts'
+import { registerIntentRoutes } from './intent/handlers.ts'
+import { registerDeviceRoutes } from './devices/handlers.ts'
 import { registerSiteRoutes } from './sites/handlers.ts'
-import { registerSsoSettingRoutes } from './sso/handlers.ts'
 import { registerThresholdRoutes } from './thresholds/handlers.ts'
+import { registerBlueprintRoutes } from './blueprint/handlers.ts'
+import { registerAuditSyslogRoutes } from './audit-syslog/handlers.ts'
+import { registerSsoSettingRoutes } from './sso/handlers.ts'
+import { readAccessHooks } from './read-access/section.ts'
+import { enrollmentHooks } from './enrollment/section.ts'
 
 export const settingHandlers = [
   registerEnrollmentRoutes,
@@ -26,4 +25,7 @@ export const settingHandlers = [
   registerSsoSettingRoutes,
 ]
 
-export const scalarSettingHooks = [readAccessHooks, enrollmentHooks]
+export const scalarSettingHooks = [
+  readAccessHooks,
+  enrollmentHooks,
+]

@@ -11,7 +11,7 @@ export const OBJECT_KINDS = {
 
 export type ObjectKind = keyof typeof OBJECT_KINDS
 
-/** Where values come from: a kind of sample (definitions/samples.ts), or a table. */
+/** Where values come from: a kind of sample (protocol/stats/samples.ts), or a table. */
 export type MeasurementFeed = SampleFeed | TableFeed
 export type SampleFeed = 'resources' | 'interfaces' | 'hardware' | 'sensors' | 'optics'
 export type TableFeed = 'sensor-states' | 'bgp-prefixes' | 'bgp-drops'

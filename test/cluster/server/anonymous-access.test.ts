@@ -126,11 +126,7 @@ test('9001 refuses every route', async () => {
 })
 
 test('9002 refuses every query and route, except liveness and the static OpenAPI document', async () => {
-  const paths = listPathsInSource(
-    'query',
-    'protocol/core',
-    ...['access', 'cluster', 'console', 'detect', 'notifier'].map((name) => `${name}/definitions`),
-  )
+  const paths = listPathsInSource('query', 'protocol', 'cluster/peers')
   expect(paths).toEqual(expect.arrayContaining(['/v1/show', '/v1/latency', '/metrics']))
   const body = JSON.stringify({ question: 'agents', args: {} })
   expect(await listServed(QUERY_HTTPS_PORT, [...withMethods(paths), ...listRestRoutes()], body)).toEqual([
@@ -154,7 +150,7 @@ test('9003 serves only health and metrics, with no telemetry in them', async () 
 })
 
 test('9443 refuses every route, and serves only the files of the login page outside /docs/', async () => {
-  const paths = listPathsInSource('console').filter((path) => path !== MANUAL_PATH)
+  const paths = listPathsInSource('console', 'protocol/console').filter((path) => path !== MANUAL_PATH)
   expect(paths).toEqual(expect.arrayContaining(['/console/cluster', '/console/action']))
   const loginPage = readFileSync(join(root, 'dist/web/index.html'), 'utf8')
   for (const route of [...withMethods(paths), ...listRestRoutes()]) {

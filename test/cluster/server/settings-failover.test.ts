@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { SETTING_DIRECTORIES } from '../../../src/settings/index.ts'
+import { SETTING_NAMES } from '../../../src/settings/index.ts'
 import { SCALAR_SETTINGS } from '../../../src/settings/scalar-settings.ts'
 import { SETTING_HASHES } from '../../../src/settings/setting-hashes.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -90,7 +90,7 @@ afterAll(() => cluster.end())
 
 test('every setting has a case', () => {
   const tested = new Set(CASES.map(([directory]) => directory))
-  expect([...tested].sort()).toEqual(SETTING_DIRECTORIES.toSorted())
+  expect([...tested].sort()).toEqual(SETTING_NAMES.toSorted())
 })
 
 test.for(CASES)('%s is written through a replica: %s', async ([, write, read, expected]) => {

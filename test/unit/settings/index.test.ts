@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { GENERATED_SETTING_LISTS } from '../../../scripts/docs/setting-lists.ts'
-import { SETTING_DIRECTORIES } from '../../../src/settings/index.ts'
+import { SETTING_NAMES } from '../../../src/settings/index.ts'
 import { readRepoFile } from '../../support/markdown.ts'
 
 const directory = join(import.meta.dirname, '../../../src/settings')
@@ -11,7 +11,7 @@ it('the index lists every directory once', () => {
   const names = readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => name)
-  expect([...SETTING_DIRECTORIES, 'framework', 'generated'].sort()).toEqual(names.sort())
+  expect([...SETTING_NAMES, 'framework', 'generated'].sort()).toEqual(names.sort())
 })
 
 it.each(Object.entries(GENERATED_SETTING_LISTS))('%s is up to date', (file, render) => {
@@ -25,7 +25,7 @@ it.each([
 ])('no setting repeats a code of %s or of another setting', async (catalogFile, suffix) => {
   const catalogSource = readRepoFile(`src/protocol/messages/${catalogFile}`)
   const codes = [...catalogSource.matchAll(/^ {2}'?([a-z-]+)'?: \w+\(/gm)].map((match) => match[1])
-  for (const name of SETTING_DIRECTORIES) {
+  for (const name of SETTING_NAMES) {
     if (!readdirSync(join(directory, name)).includes('messages.ts')) continue
     const exports: Record<string, object> = await import(join(directory, name, 'messages.ts'))
     for (const [key, templates] of Object.entries(exports))
