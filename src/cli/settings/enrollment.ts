@@ -6,7 +6,10 @@ import {
 } from '../../settings/enrollment/routes.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
-/** The commands for enrollment tokens and approvals. Those for the mode derive from settings/enrollment/schema.ts. */
+/**
+ * The commands for enrollment tokens and approvals. Those for the mode derive from
+ * settings/enrollment/schema.ts.
+ */
 export const enrollmentCommands: AdminCommandSpecs = {
   'add enrollment-token <name>': {
     summary: 'Create an enrollment token for new hosts. The token is shown only once',

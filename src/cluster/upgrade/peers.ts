@@ -13,9 +13,7 @@ import { PinnedPool } from '../../http/client/pinned-pool.ts'
 import { readResponseBody, sendRequest } from '../../http/client/request.ts'
 import { MIN_PROTOCOL_VERSION } from '../../protocol/core/version.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../store/client/constants.ts'
-
-/** Where every earlier release serves its report. The current declaration would bring zod into the bundle. */
-const earlierReportRoute = { port: 9001, path: '/v1/report', senderHeader: 'netq-sender' }
+import { earlierReportRoute } from './routes.ts'
 
 const MAX_REPORT_BYTES = 2 ** 20
 /** A peer that is silent for this long counts as stopped. */

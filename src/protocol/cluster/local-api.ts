@@ -2,8 +2,8 @@
  * The HTTP API between the local daemons and their clients, on unix sockets. netqd serves queries from the
  * local Redis; cts-auth shows and changes the server's configuration.
  * A response is `text/plain` (displayed verbatim) or `application/json`. An error has a status of 400 or
- * above and a problem document (protocol/messages/problem.ts, errors.ts). Long operations stream one line per step and
- * end with a hidden line, `\u0000exit N`, that carries the exit status.
+ * above and a problem document (protocol/messages/problem.ts, errors.ts). Long operations stream one line per
+ * step and end with a hidden line, `\u0000exit N`, that carries the exit status.
  */
 
 import type { SchemaOutput } from '../values/schemas.ts'
@@ -57,8 +57,8 @@ export const MAX_PAGE_ROWS = 10_000
 export type CompletionNames = Readonly<Record<string, readonly string[]>>
 
 /**
- * With `json`, a streaming response has one `{code, facts, sentence}` line per step (protocol/messages/progress.ts)
- * and ends with `{exit}`.
+ * With `json`, a streaming response has one `{code, facts, sentence}` line per step
+ * (protocol/messages/progress.ts) and ends with `{exit}`.
  */
 export interface JsonFlagRequest {
   readonly json?: boolean

@@ -110,7 +110,7 @@ export const FORMER_NAME_KEY = 'former name'
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `former name` | {name, at: ms since the epoch} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
- * | `lost changes` | ReportedLoss (protocol/lost-changes.ts) |
+ * | `lost changes` | ReportedLoss (core/lost-changes.ts) |
  */
 export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE_TABLE_KEY_PREFIX)) return toCollectionEvent(change)

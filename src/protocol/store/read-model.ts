@@ -46,7 +46,7 @@ export interface AgentRecord {
 
 export interface AgentReportedInfo {
   readonly version: string
-  /** See protocol/version.ts. Undefined before the first heartbeat, and in history from before 0.2.0. */
+  /** See core/version.ts. Undefined before the first heartbeat, and in history from before 0.2.0. */
   readonly protocol?: number
   /** The node's boot time and the agent's start time, in epoch milliseconds by the agent's clock. */
   readonly systemStart: number

@@ -33,7 +33,10 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   /** Names the Redis hash `c:<key>` and, unless there is a `jsonKey`, the list in JSON output. */
   readonly key: string
   readonly jsonKey?: string
-  /** Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never restored. */
+  /**
+   * Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never
+   * restored.
+   */
   readonly restore: 'adopt' | 'never'
   /** Validates a record that a peer forwards to the master. */
   readonly schema: z.ZodType<T>

@@ -28,7 +28,10 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   readonly form?: FieldForm
   /** The page that explains the setting, relative to `docs/`. */
   readonly guide: string
-  /** Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never restored. */
+  /**
+   * Whether a restore may take it from a backup (settings/restore-rules.ts). Access control is never
+   * restored.
+   */
   readonly restore: 'adopt' | 'never'
   /** Replace the messages `bad-setting` and `setting-changed`, and the text of `show`. */
   readonly invalidCode?: ErrorValue['code']

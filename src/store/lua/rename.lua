@@ -1,5 +1,5 @@
 -- Renames a host at its agent's request (admission.lua). Called by cts-auth on the master. It shares a block
--- with baseline.lua, labels.lua and decommission.lua.
+-- with baseline.lua and decommission.lua.
 
 local MAX_ENTRY_LINES = 500
 local MAX_ROW_ENTRY_BYTES = 262144

@@ -21,7 +21,7 @@ describe('code without I/O', () => {
 
 describe('single responsibility', () => {
   it('only the agent loads the table parsers', () => {
-    const agent = /^src\/(collect\/linux\/|agent\/|app\/netq-agent\.ts$)/
+    const agent = /^src\/(collect\/linux\/|agent\/|watch\/|app\/netq-agent\.ts$)/
     const others = IMPORTS.filter(({ from, to }) => to.startsWith('src/collect/linux/') && !agent.test(from))
     expect(others.filter(({ from }) => !from.startsWith('lab/')).map(({ where }) => where)).toEqual([])
   })

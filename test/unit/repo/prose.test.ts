@@ -9,10 +9,10 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 /**
- * Exempt: the definitions map the text of earlier releases, `tables` and `collect` parse other programs, and
+ * Exempt: the wire formats map the text of earlier releases, `tables` and `collect` parse other programs, and
  * `text` formats text.
  */
-const EXEMPT = /^src\/(protocol|base\/text|tables|collect\/(linux|vendors|eos|nxos|junos))\//
+const EXEMPT = /^src\/(protocol(?!\/grammar)|base\/text|tables|collect\/(linux|vendors|eos|nxos|junos))\//
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {

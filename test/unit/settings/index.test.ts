@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { GENERATED_SETTING_LISTS } from '../../../scripts/docs/setting-lists.ts'
@@ -11,7 +11,7 @@ it('the index lists every directory once', () => {
   const names = readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => name)
-  expect([...SETTING_NAMES, 'framework', 'generated'].sort()).toEqual(names.sort())
+  expect([...SETTING_NAMES, 'framework'].sort()).toEqual(names.sort())
 })
 
 it.each(Object.entries(GENERATED_SETTING_LISTS))('%s is up to date', (file, render) => {
@@ -26,8 +26,9 @@ it.each([
   const catalogSource = readRepoFile(`src/protocol/messages/${catalogFile}`)
   const codes = [...catalogSource.matchAll(/^ {2}'?([a-z-]+)'?: \w+\(/gm)].map((match) => match[1])
   for (const name of SETTING_NAMES) {
-    if (!readdirSync(join(directory, name)).includes('messages.ts')) continue
-    const exports: Record<string, object> = await import(join(directory, name, 'messages.ts'))
+    const file = join(directory, `../protocol/messages/settings/${name}.ts`)
+    if (!existsSync(file)) continue
+    const exports: Record<string, object> = await import(file)
     for (const [key, templates] of Object.entries(exports))
       if (key.endsWith(suffix)) codes.push(...Object.keys(templates))
   }

@@ -7,8 +7,8 @@ import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /*
- * The rules that follow from the servers' path tests (cluster/control/path-tester.ts). The server with the newest
- * data always wins an election, even if no server can connect to it. It then switches over, once its
+ * The rules that follow from the servers' path tests (cluster/control/path-tester.ts). The server with the
+ * newest data always wins an election, even if no server can connect to it. It then switches over, once its
  * successor has that data.
  */
 

@@ -11,8 +11,9 @@ const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.ts'))
   .map((path) => ({ path, text: readFileSync(join(source, path), 'utf8') }))
 
+const isSettingFile = (path: string) => /^((admin|cli)\/)?settings\/|^admin\/uploads\//.test(path)
 const listSettingFiles = (code: RegExp) =>
-  files.filter(({ path, text }) => path.startsWith('settings/') && code.test(text)).map(({ path }) => path)
+  files.filter(({ path, text }) => isSettingFile(path) && code.test(text)).map(({ path }) => path)
 
 it('only the edit loop sends a setting to the master', () => {
   expect(listSettingFiles(/\b(writeSetting\w*|applySettingEdit)\b|FCALL|redis\.(hset|hdel|del)\b/)).toEqual([
@@ -39,7 +40,7 @@ it('only the edit loop waits to try an edit again', () => {
 
 it('other code sends the master only what is no setting', () => {
   const written = files
-    .filter(({ path }) => !path.startsWith('settings/'))
+    .filter(({ path }) => !isSettingFile(path))
     .flatMap(({ text }) =>
       [...text.matchAll(/\bwriteSetting\w*\([^()]*?(?:\(\w*\)[^()]*?)?, '([\w-]+)'/g)].map(([, kind]) =>
         // The records of planned changes are stored like the named settings.
