@@ -194,7 +194,7 @@ end
 
 -- netq_beat host session agent-time info [probe-version address [addresses-version]]
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
--- (AgentReportedInfo in protocol/store/read-model.ts). Returns the same reply as netq_hello. An agent
+-- (AgentReportedInfo in protocol/read-model.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
 -- addresses, for an agent that has sent their version. An unaccepted host gets no address in either.

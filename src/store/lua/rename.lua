@@ -71,7 +71,7 @@ local function move_host(keys, args)
   for i = 6, #args do edit[i - 5] = args[i] end
   local outcome = #edit > 1 and edit_baseline(keys, edit) or 'OK'
   if outcome ~= 'OK' then return outcome end
-  if args[5] ~= '' then replace_labels(keys, { args[3], args[4], args[5] }) end
+  if args[5] ~= '' then call('HSET', CONTROL .. 'labels', 'revision', args[4], 'text', args[5]) end
   local mark = not is_accepted(to, digest) and call('HGET', UNACCEPTED, from)
   -- The agent had this name before, or was approved as the replacement of the node that had it.
   if holder.id then remove_host(list_host_tables(to), true) end
