@@ -17,6 +17,9 @@ const COMMENT_LINE = /^\s*#/
 /** A header further down is not found, which bounds the time for a large file without one. */
 const MAX_TITLE_LINES = 1000
 
+/** The first wins a tie. The comma is last, because a heading is likeliest to contain one. */
+const SEPARATORS = ['\t', ';', '|', ',']
+
 const splitLines = (text: string) => text.split(/\r\n?|\n/)
 
 /**
@@ -32,7 +35,9 @@ export function parseCsvTable(
   let start = 0
   for (let end = 0; end < Math.min(lines.length, MAX_TITLE_LINES); end++) {
     // The library finds the separator in this row alone, since a title or a short row would mislead it.
-    const { data, errors, meta } = Papa.parse<string[]>(lines.slice(start, end + 1).join('\n'))
+    const { data, errors, meta } = Papa.parse<string[]>(lines.slice(start, end + 1).join('\n'), {
+      delimitersToGuess: SEPARATORS,
+    })
     const isComment = comment.test(lines[start]!)
     if (!isComment && isHeader((data[0] ?? []).map((cell) => cell.trim())))
       return readRows(lines, start, meta.delimiter, comment)
@@ -52,15 +57,17 @@ function readRows(lines: readonly string[], start: number, delimiter: string, co
   let line = start + 1
   for (const [index, written] of data.entries()) {
     const isSkipped = comment.test(lines[line - 1] ?? '')
-    // The library would keep quotes that follow a space as a part of the value.
-    if (index === errors[0]?.row || (!isSkipped && written.some((cell) => /^\s+"/.test(cell)))) {
+    const lineCount = written.join('').split('\n').length
+    // A quote in a comment would swallow the next rows. One after a space would become a part of the value.
+    const isQuoteMisplaced = isSkipped ? lineCount > 1 : written.some((cell) => /^\s+"/.test(cell))
+    if (index === errors[0]?.row || isQuoteMisplaced) {
       const problem =
         'a quote is not closed, or is misplaced. Put quotes around the whole cell, directly next to the separators, and double each quote inside it'
       return { rows, mistake: { line, problem } }
     }
     const cells = written.map((cell) => cell.trim())
     if (!isSkipped && cells.some(Boolean)) rows.push({ line, cells })
-    line += written.join('').split('\n').length
+    line += lineCount
   }
   return { rows }
 }

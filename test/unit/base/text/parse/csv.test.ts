@@ -32,11 +32,18 @@ it('keeps a `#` in a quoted cell, and counts the lines of such a cell', () => {
   ])
 })
 
-it.each(['"sw2,22', '"sw2" b,22', 'sw2, "22"', 'sw2,"22\n"sw3",22'])('refuses %j with its line', (row) => {
-  expect(parse(`Title\nname,port\n"a\nb",22\n\n${row}\nsw4,22\n`)?.mistake).toEqual({
-    line: 6,
-    problem: expect.stringContaining('a quote is not closed, or is misplaced'),
-  })
+it.each(['"sw2,22', '"sw2" b,22', 'sw2, "22"', 'sw2,"22\n"sw3",22', '# a,"b\nsw2,22\n# c"'])(
+  'refuses %j with its line',
+  (row) => {
+    expect(parse(`Title\nname,port\n"a\nb",22\n\n${row}\nsw4,22\n`)?.mistake).toEqual({
+      line: 6,
+      problem: expect.stringContaining('a quote is not closed, or is misplaced'),
+    })
+  },
+)
+
+it('reads a heading that has as many commas as the row has semicolons', () => {
+  expect(listCells('name;port;Rack, row, slot\nsw1;22;x\n')?.[1]).toEqual(['sw1', '22', 'x'])
 })
 
 it('finds no table without its header', () => {
