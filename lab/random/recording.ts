@@ -1,6 +1,6 @@
 /** What a trial observed. It is plain data, so that it can be saved and scored again without a network. */
 
-import type { CollectionFailure } from '../../src/protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../src/protocol/read-model.ts'
 import type { NetworkPlan } from './network/choices.ts'
 
 export const PROBE_PORT = 8080

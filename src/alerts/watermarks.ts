@@ -1,6 +1,6 @@
 import { SKEW_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
 import { POLL_INTERVALS_MS } from '../protocol/poller/poll-status.ts'
-import type { AgentRecord } from '../protocol/store/read-model.ts'
+import type { AgentRecord } from '../protocol/read-model.ts'
 
 /** A node's links and sessions, or all its tables. */
 export type Input = keyof typeof POLL_INTERVALS_MS

@@ -9,7 +9,7 @@ import { callRoute } from '../http/client/call-route.ts'
 import type { ValidationResult } from '../protocol/alerts/validation-result.ts'
 import { VALIDATION_KEY_PREFIX } from '../protocol/events/system-events.ts'
 import { runQueryRoute } from '../protocol/query/routes.ts'
-import type { StoreHealth } from '../protocol/store/read-model.ts'
+import type { StoreHealth } from '../protocol/read-model.ts'
 import {
   isValidationDue,
   raisesNoEvents,

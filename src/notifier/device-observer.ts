@@ -1,6 +1,6 @@
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import { LOGIN_KEY, POLLERS_KEY } from '../protocol/events/device-events.ts'
-import type { AgentRecord } from '../protocol/store/read-model.ts'
+import type { AgentRecord } from '../protocol/read-model.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
 

@@ -21,7 +21,7 @@ import {
 import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../protocol/poller/poll-status.ts'
-import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/store/read-model.ts'
+import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../settings/enrollment/schema.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'

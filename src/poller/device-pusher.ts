@@ -14,8 +14,8 @@ import type { DeviceSession, PollResult, PortCounters } from '../collect/driver.
 import { batchLineEncoders } from '../protocol/core/batch.ts'
 import { PROTOCOL_VERSION } from '../protocol/core/version.ts'
 import { POLL_INTERVALS_MS, type ReachOutcome } from '../protocol/poller/poll-status.ts'
+import type { AgentReportedInfo } from '../protocol/read-model.ts'
 import { isSampleInterfaceName } from '../protocol/stats/samples.ts'
-import type { AgentReportedInfo } from '../protocol/store/read-model.ts'
 import {
   BatchRejectedError,
   IngestSession,

@@ -16,7 +16,7 @@ import {
   type PollScope,
 } from '../collect/driver.ts'
 import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from '../protocol/poller/poll-status.ts'
-import type { AgentReportedInfo } from '../protocol/store/read-model.ts'
+import type { AgentReportedInfo } from '../protocol/read-model.ts'
 import type { Row } from '../tables/core/table.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
 import { DeviceContact } from './device-contact.ts'

@@ -29,7 +29,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/protocol/store/read-model.ts'
+} from '../../../src/protocol/read-model.ts'
 import { toRowPages } from '../../../src/store/read/row-pages.ts'
 import type { StoredRow } from '../../../src/tables/core/table.ts'
 import type { AgentReport } from '../recording.ts'

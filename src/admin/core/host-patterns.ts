@@ -1,6 +1,6 @@
 import { isLabelSelector } from '../../base/text/net/node-selector.ts'
 import type { CommandResult } from '../../protocol/messages/command-results.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import { describeSelectors, requireValidSelector } from '../../settings/labels/selectors.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'

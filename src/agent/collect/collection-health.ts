@@ -1,8 +1,8 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { MAX_REPORTED_LABEL_BYTES } from '../../base/text/net/labels.ts'
 import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
-import type { CollectionFailure } from '../../protocol/store/read-model.ts'
-import { NOT_COLLECTED_YET } from '../../protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../protocol/read-model.ts'
+import { NOT_COLLECTED_YET } from '../../protocol/read-model.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 

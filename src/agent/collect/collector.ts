@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/platform/log.ts'
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
-import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../protocol/read-model.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { RowSink, RowSource, SourceListener } from '../pipeline-interfaces.ts'
 import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'

@@ -1,7 +1,7 @@
 import { describeError, type Logger } from '../../base/platform/log.ts'
 import type { ChangeAges } from '../../collect/linux/core/linux-table.ts'
 import { BatchPayloadBuilder } from '../../protocol/core/batch.ts'
-import type { AgentReportedInfo, CollectionFailure } from '../../protocol/store/read-model.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../../protocol/read-model.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'

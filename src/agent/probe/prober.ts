@@ -7,7 +7,7 @@ import {
   splitAssignment,
   toPairKey,
 } from '../../protocol/agent/probe-assignment.ts'
-import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../protocol/read-model.ts'
 import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'

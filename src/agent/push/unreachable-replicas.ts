@@ -1,5 +1,5 @@
 import { redisRoleReplySchema } from '../../protocol/core/redis-replies.ts'
-import type { AgentReportedInfo } from '../../protocol/store/read-model.ts'
+import type { AgentReportedInfo } from '../../protocol/read-model.ts'
 import type { MasterConnection } from '../../store/ingest/master-discovery.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/platform/log.ts'
 import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
-import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../protocol/read-model.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { socketTable } from '../../tables/host/socket.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'

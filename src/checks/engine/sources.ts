@@ -1,6 +1,6 @@
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { AlertMember } from '../../protocol/alerts/alert.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'

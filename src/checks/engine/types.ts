@@ -10,7 +10,7 @@ import type { ExamplePath } from '../../protocol/alerts/condition.ts'
 import type { Diagnosis, PortName } from '../../protocol/alerts/diagnosis.ts'
 import type { Severity } from '../../protocol/alerts/notifications.ts'
 import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
-import type { StoreHealth } from '../../protocol/store/read-model.ts'
+import type { StoreHealth } from '../../protocol/read-model.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
 import type { CheckSources } from './sources.ts'
 

@@ -13,7 +13,7 @@ import {
   type TestReport,
 } from '../../protocol/checks/continuous-checks.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
 import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
 import {
   type CheckFinding,

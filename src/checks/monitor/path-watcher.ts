@@ -5,7 +5,7 @@ import type { TestReport } from '../../protocol/checks/continuous-checks.ts'
 import { toNodeList } from '../../protocol/outages/node-list.ts'
 import type { PathCoverage, RecordingGap } from '../../protocol/outages/outage.ts'
 import { POLL_INTERVALS_MS } from '../../protocol/poller/poll-status.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import type { LoggedChange } from './live-model.ts'
 import { DECIDING_TABLES, isDeciding, type JournalSummary, PathJournal } from './path-journal.ts'
 

@@ -3,7 +3,7 @@
 import { isHttpUrl } from '../../base/text/net/endpoint.ts'
 import { UserError } from '../../protocol/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import type { AnswerRule, Questioner } from './setup-questions.ts'
+import type { AnswerRule, Questioner } from './questioner.ts'
 
 interface ChannelValue extends Required<AnswerRule> {
   /** In `add channel`. */

@@ -1,6 +1,6 @@
 import { isRecent } from '../../protocol/core/recency.ts'
 import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../protocol/messages/quota-reasons.ts'
-import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
 import { parseStoredRole } from '../../store/client/keys.ts'
 import {

@@ -8,7 +8,7 @@ import {
   type RawStreamEntry,
 } from '../../protocol/core/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
-import type { HistoryGap } from '../../protocol/store/read-model.ts'
+import type { HistoryGap } from '../../protocol/read-model.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
 import { readOldestRetainedId, readReplicationId } from '../../store/client/stream.ts'

@@ -1,6 +1,6 @@
 import type { ChangeLoss } from '../../protocol/core/lost-changes.ts'
 import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { HistoryRange } from './change-scan.ts'
 

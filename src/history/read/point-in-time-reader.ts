@@ -13,7 +13,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../protocol/store/read-model.ts'
+} from '../../protocol/read-model.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { createLookupFilter } from '../../store/read/lookup-filter.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'

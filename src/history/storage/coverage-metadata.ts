@@ -1,4 +1,4 @@
-import type { HistoryGap } from '../../protocol/store/read-model.ts'
+import type { HistoryGap } from '../../protocol/read-model.ts'
 import type { LimitOverrides } from '../../protocol/values/limits.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 

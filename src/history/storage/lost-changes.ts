@@ -1,5 +1,5 @@
 import { type ChangeLoss, OPEN_LOSS_END, type ReportedLoss } from '../../protocol/core/lost-changes.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import type { HistoryDb } from './history-db.ts'
 
 /*

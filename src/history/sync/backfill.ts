@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { describeError, errorMessage, type Logger } from '../../base/platform/log.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import type { HistoryGap } from '../../protocol/store/read-model.ts'
+import type { HistoryGap } from '../../protocol/read-model.ts'
 import { isClockGap } from '../ingest/clock-step.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'
 import { pruneHostBefore } from '../maintenance/size-retention.ts'

@@ -2,7 +2,7 @@ import { formatAge } from '../../base/text/format/duration.ts'
 import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { MIN_RELEASE } from '../../protocol/core/version.ts'
 import type { DeviceState } from '../../protocol/poller/device-state.ts'
-import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000
 

@@ -1,5 +1,5 @@
 import { copyText } from '../../base/text/text-cache.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
 import { type HostTable, loadHostTables, NO_PAGES, type RowLoadOptions } from './host-tables.ts'

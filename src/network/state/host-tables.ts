@@ -1,4 +1,4 @@
-import type { ScanOptions, StoreReader } from '../../protocol/store/read-model.ts'
+import type { ScanOptions, StoreReader } from '../../protocol/read-model.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { type HeldRows, RowPacker } from './packed-rows.ts'
 

@@ -5,7 +5,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../protocol/store/read-model.ts'
+} from '../../protocol/read-model.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'

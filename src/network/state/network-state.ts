@@ -3,7 +3,7 @@ import { normalizeHostname } from '../../base/text/net/hostname.ts'
 import { HostResolver } from '../../base/text/net/neighbor-identity.ts'
 import type { BaselineRows } from '../../protocol/checks/baseline.ts'
 import type { ClusterView } from '../../protocol/cluster/local-api.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
 import {
   type FieldValue,
   formatRowKey,

@@ -1,4 +1,4 @@
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { osTable } from '../../tables/host/inventory.ts'
 import { clagTable } from '../../tables/l2/clag.ts'

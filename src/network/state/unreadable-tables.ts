@@ -5,7 +5,7 @@ import {
   isNotCollectedYet,
   NOT_COLLECTED_YET,
   type StoreHealth,
-} from '../../protocol/store/read-model.ts'
+} from '../../protocol/read-model.ts'
 import { findTable } from '../../tables/index.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 

@@ -11,7 +11,7 @@ import { type CommandResult, commandResults } from '../../protocol/messages/comm
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { selectRuleHosts } from '../../protocol/notifier/rule-hosts.ts'
 import { hasSilenceEnded } from '../../protocol/notifier/silence.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import { describeSelectors, requireValidSelector } from '../../settings/labels/selectors.ts'
 import { findRuleProblem, listRegexMatches } from '../../settings/notifier/rule-problems.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'

@@ -1,4 +1,4 @@
-import type { AgentReportedInfo } from '../store/read-model.ts'
+import type { AgentReportedInfo } from '../read-model.ts'
 
 /** The tables that agents began to collect after release 0.1.0, by the protocol of their release. */
 const ADDED_TABLES: readonly (readonly [protocol: number, tables: readonly string[]])[] = [

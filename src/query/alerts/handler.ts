@@ -13,7 +13,7 @@ import {
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
-import type { AlertOverview, StoreReader } from '../../protocol/store/read-model.ts'
+import type { AlertOverview, StoreReader } from '../../protocol/read-model.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'

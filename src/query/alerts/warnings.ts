@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { STALE_MS } from '../../protocol/alerts/timing.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { AlertOverview } from '../../protocol/store/read-model.ts'
+import type { AlertOverview } from '../../protocol/read-model.ts'
 
 const MAX_PROBLEM_CHARS = 500
 

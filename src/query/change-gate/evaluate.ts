@@ -15,7 +15,7 @@ import {
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../protocol/query/specs.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import { parseJsonWithSchema } from '../../protocol/values/schemas.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'

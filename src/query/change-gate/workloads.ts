@@ -1,7 +1,7 @@
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../base/text/net/ip.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { isDynamicRoute } from '../../protocol/query/routine-changes.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { routeTable } from '../../tables/l3/route.ts'

@@ -6,7 +6,7 @@ import { createFailure, type Failure, type ImpactFinding } from '../../network/a
 import { listStaleNodes } from '../../network/analysis/impact.ts'
 import { isPhysicalType, PortMap } from '../../network/analysis/port-map.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'

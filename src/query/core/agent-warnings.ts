@@ -8,8 +8,8 @@ import {
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../protocol/messages/quota-reasons.ts'
-import type { ApprovalRequest } from '../../protocol/query/nodes.ts'
-import type { AgentRecord, PendingAgent, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { ApprovalRequest } from '../../protocol/query/node-records.ts'
+import type { AgentRecord, PendingAgent, StoreHealth } from '../../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 

@@ -1,6 +1,6 @@
 import { listUnseenParts, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../protocol/read-model.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { buildAgentWarnings, summarizeHostsForWarning } from './agent-warnings.ts'

@@ -9,7 +9,7 @@ import type { ClusterView, QueryRequest } from '../../protocol/cluster/local-api
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../protocol/messages/query-warnings.ts'
 import type { OutageState } from '../../protocol/outages/outage.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
 import type { Device } from '../../settings/devices/schema.ts'
 import type { StoredLabels } from '../../settings/labels/schema.ts'
 import type { NamedSnapshot } from '../../settings/snapshots/schema.ts'

@@ -1,6 +1,6 @@
 import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../base/text/net/node-selector.ts'
 import { formatWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import { requireSelectedHosts } from '../../settings/labels/selectors.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import type { QueryDataSources, QueryParams } from './handler.ts'

@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { ScanOptions, StoreReader } from '../../protocol/store/read-model.ts'
+import type { ScanOptions, StoreReader } from '../../protocol/read-model.ts'
 import { createNameFilter, findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { LINK_STATES, linkTable } from '../../tables/link/link.ts'

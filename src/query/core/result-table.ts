@@ -1,6 +1,6 @@
 import { isTableCurrent } from '../../network/state/unreadable-tables.ts'
 import type { ResultColumn } from '../../protocol/query/column-annotations.ts'
-import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

@@ -1,7 +1,7 @@
 import { correctClockSkew, getLastContact } from '../../network/state/agent-liveness.ts'
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import type { DeviceState } from '../../protocol/poller/device-state.ts'
-import type { AgentRecord, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 export const stateMetrics: MetricSet<{ readonly health: StoreHealth; readonly now: number }> = {

@@ -1,8 +1,8 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { isManagementPort } from '../../base/text/net/management-port.ts'
-import { ADDRESS_USES, type NodeAddress } from '../../protocol/query/nodes.ts'
-import type { MissingRowsCallback, StoreReader } from '../../protocol/store/read-model.ts'
+import { ADDRESS_USES, type NodeAddress } from '../../protocol/query/node-records.ts'
+import type { MissingRowsCallback, StoreReader } from '../../protocol/read-model.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 
 const MAX_ADDRESSES = 4

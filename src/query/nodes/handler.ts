@@ -2,7 +2,7 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatLabels } from '../../base/text/net/labels.ts'
 import { evaluateDevice, evaluateLiveness } from '../../network/state/agent-liveness.ts'
-import type { NodeAddress, NodeRecord } from '../../protocol/query/nodes.ts'
+import type { NodeAddress, NodeRecord } from '../../protocol/query/node-records.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
 import type {
   AgentRecord,
@@ -10,7 +10,7 @@ import type {
   PendingAgent,
   StoreHealth,
   StoreReader,
-} from '../../protocol/store/read-model.ts'
+} from '../../protocol/read-model.ts'
 import type { Device } from '../../settings/devices/schema.ts'
 import { PENDING_AGENT_TTL_MS } from '../../settings/enrollment/schema.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'

@@ -6,8 +6,8 @@ import { type AgentLiveness, hasClockSkew, isPolled } from '../../network/state/
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { quotaReasons } from '../../protocol/messages/quota-reasons.ts'
 import type { DeviceState } from '../../protocol/poller/device-state.ts'
-import type { ApprovalRequest, NodeProblem } from '../../protocol/query/nodes.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { ApprovalRequest, NodeProblem } from '../../protocol/query/node-records.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { getActiveQuota } from '../core/agent-warnings.ts'
 

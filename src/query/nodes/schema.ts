@@ -1,4 +1,9 @@
-import { ADDRESS_USES, NODE_STATUSES, PROBLEM_CODES, PROBLEM_LEVELS } from '../../protocol/query/nodes.ts'
+import {
+  ADDRESS_USES,
+  NODE_STATUSES,
+  PROBLEM_CODES,
+  PROBLEM_LEVELS,
+} from '../../protocol/query/node-records.ts'
 import { pendingAgentJsonSchema } from '../core/agent-warnings.ts'
 import {
   createArraySchema,

@@ -4,7 +4,7 @@ import type {
   HistoryAccess,
   HistoryDiskUsage,
 } from '../../history/read/history-access.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import type { LocalHistory } from '../core/time-range.ts'
 
 /**

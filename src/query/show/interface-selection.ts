@@ -1,7 +1,7 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../../stats/sample-archive.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'

@@ -1,10 +1,5 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
-import type {
-  MissingRowsCallback,
-  RowPage,
-  ScanOptions,
-  StoreReader,
-} from '../../protocol/store/read-model.ts'
+import type { MissingRowsCallback, RowPage, ScanOptions, StoreReader } from '../../protocol/read-model.ts'
 import {
   formatRowKey,
   type QueryArguments,

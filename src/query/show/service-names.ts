@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parseEndpoint } from '../../base/text/net/endpoint.ts'
-import type { ScanOptions, StoreReader } from '../../protocol/store/read-model.ts'
+import type { ScanOptions, StoreReader } from '../../protocol/read-model.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { KUBE_API_SERVICE, kubeServiceTable } from '../../tables/l3/kube-service.ts'
 

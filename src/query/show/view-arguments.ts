@@ -1,6 +1,6 @@
 import { isViewWord, POSITIONAL_NAMES } from '../../protocol/grammar/view-words.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
-import type { StoreReader } from '../../protocol/store/read-model.ts'
+import type { StoreReader } from '../../protocol/read-model.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'

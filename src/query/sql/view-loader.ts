@@ -6,7 +6,7 @@ import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/
 import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { type Alert, involvesHost } from '../../protocol/alerts/alert.ts'
 import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
-import type { AgentRecord, RowGroup, StoreHealth } from '../../protocol/store/read-model.ts'
+import type { AgentRecord, RowGroup, StoreHealth } from '../../protocol/read-model.ts'
 import { listAgentLabels } from '../../settings/labels/node-labels.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createCachedRowParser } from '../../store/read/stored-row.ts'

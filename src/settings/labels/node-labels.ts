@@ -1,5 +1,5 @@
 import type { LabeledNode } from '../../base/text/net/node-selector.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import {
   assignLabels,
   listLabelSources,

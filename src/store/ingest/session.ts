@@ -9,8 +9,8 @@ import { isSupportedProtocol, MIN_RELEASE } from '../../protocol/core/version.ts
 import { parseQuotaReason, quotaReasons } from '../../protocol/messages/quota-reasons.ts'
 import { explainWriteRejection, isMissingFunction } from '../../protocol/messages/write-errors.ts'
 import type { DeviceAssignment } from '../../protocol/poller/poll-status.ts'
+import type { AgentReportedInfo } from '../../protocol/read-model.ts'
 import type { SampleDocument } from '../../protocol/stats/samples.ts'
-import type { AgentReportedInfo } from '../../protocol/store/read-model.ts'
 import { MAX_REPLICA_LAG_S } from '../client/replication.ts'
 import {
   type ClusterInfo,

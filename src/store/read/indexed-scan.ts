@@ -1,5 +1,5 @@
 import { copyText, memoizeOrderedText } from '../../base/text/text-cache.ts'
-import type { ScanOptions } from '../../protocol/store/read-model.ts'
+import type { ScanOptions } from '../../protocol/read-model.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { IndexSource } from './key-index.ts'
 import { createLookupFilter } from './lookup-filter.ts'

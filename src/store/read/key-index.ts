@@ -1,5 +1,5 @@
 import { type ChangeLogEntry, parseStoredRowText, splitPayloadLines } from '../../protocol/core/batch.ts'
-import type { RowGroup } from '../../protocol/store/read-model.ts'
+import type { RowGroup } from '../../protocol/read-model.ts'
 import type { IndexedTable } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import type { StoreHandle } from '../client/local-connection.ts'

@@ -1,8 +1,8 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { computeHeartbeatTimeoutMs } from '../../protocol/core/heartbeat-timing.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import { MisreadDetector } from '../../protocol/stats/misread-counters.ts'
 import { isSampleStale } from '../../protocol/stats/samples.ts'
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
 import type { MeasurementFeed, SampleFeed, TableFeed } from '../../settings/thresholds/events.ts'
 import {
   type HostMeasurements,

@@ -22,7 +22,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../protocol/store/read-model.ts'
+} from '../../protocol/read-model.ts'
 import { nameListSchema } from '../../protocol/values/schemas.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
 import type { StoredRow } from '../../tables/core/table.ts'

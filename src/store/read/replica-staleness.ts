@@ -3,7 +3,7 @@ import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../protocol/core/heartbeat-timing.ts'
 import { type ChangeLoss, OPEN_LOSS_END } from '../../protocol/core/lost-changes.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import type { StoreHealth } from '../../protocol/store/read-model.ts'
+import type { StoreHealth } from '../../protocol/read-model.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past' | 'isDrill'>
 

@@ -1,5 +1,5 @@
 import type { StoredRowText } from '../../protocol/core/batch.ts'
-import type { RowPage, ScanOptions } from '../../protocol/store/read-model.ts'
+import type { RowPage, ScanOptions } from '../../protocol/read-model.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseRow, parseStoredRow } from './stored-row.ts'
 

@@ -1,5 +1,5 @@
 import { copyText, memoizeOrderedText } from '../../base/text/text-cache.ts'
-import type { RowGroup } from '../../protocol/store/read-model.ts'
+import type { RowGroup } from '../../protocol/read-model.ts'
 import { type FieldValue, getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
 import { createRowParsers } from './row-cache.ts'
 import { parseRow } from './stored-row.ts'

@@ -1,6 +1,6 @@
 import type { ChainableCommander, Redis } from 'ioredis'
 import { parseStoredRowText, type StoredRowText } from '../../protocol/core/batch.ts'
-import type { ScanOptions } from '../../protocol/store/read-model.ts'
+import type { ScanOptions } from '../../protocol/read-model.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHashPages } from '../client/paging.ts'
 import { ListReader, type StringList } from './list-reader.ts'

@@ -1,4 +1,4 @@
-import type { AgentRecord } from '../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../protocol/read-model.ts'
 import type { RuleCoverage } from '../../settings/thresholds/coverage.ts'
 import { findThresholdEvent } from '../../settings/thresholds/events.ts'
 import { findVendorLimit, type HostMeasurements } from '../../settings/thresholds/measurements.ts'

@@ -5,7 +5,7 @@ import { ThrottledLog } from '../../agent/throttled-log.ts'
 import { createLog, errorMessage } from '../../base/platform/log.ts'
 import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import type { UnseenSubjects } from '../../protocol/agent/missing-tools.ts'
-import type { CollectionFailure } from '../../protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../protocol/read-model.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 

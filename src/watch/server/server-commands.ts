@@ -1,5 +1,5 @@
 import { runCommandLine } from '../../cli/main.ts'
-import { NOT_COLLECTED_YET } from '../../protocol/store/read-model.ts'
+import { NOT_COLLECTED_YET } from '../../protocol/read-model.ts'
 
 /** Runs a `netq` command on the throwaway server, and resolves to its output. Rejects if it fails. */
 export type ServerCommandRunner = (...words: string[]) => Promise<string>

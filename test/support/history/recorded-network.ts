@@ -6,7 +6,7 @@ import { compactHostLog, RECORDED_TABLE_LIST } from '../../../src/history/ingest
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import type { QueryRequest } from '../../../src/protocol/cluster/local-api.ts'
 import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
-import type { AgentReportedInfo } from '../../../src/protocol/store/read-model.ts'
+import type { AgentReportedInfo } from '../../../src/protocol/read-model.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../src/tables/index.ts'

@@ -4,7 +4,7 @@ import {
   type BaselineEditReply,
   type BaselineRows,
 } from '../../../src/protocol/checks/baseline.ts'
-import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/protocol/store/read-model.ts'
+import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/protocol/read-model.ts'
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources, QueryParams } from '../../../src/query/core/handler.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'

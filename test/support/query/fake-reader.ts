@@ -14,7 +14,7 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/protocol/store/read-model.ts'
+} from '../../../src/protocol/read-model.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'

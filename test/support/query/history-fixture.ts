@@ -5,7 +5,7 @@ import { recordHostMembership } from '../../../src/history/ingest/agent-status-r
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import type { QueryRequest } from '../../../src/protocol/cluster/local-api.ts'
 import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
-import type { StoreReader } from '../../../src/protocol/store/read-model.ts'
+import type { StoreReader } from '../../../src/protocol/read-model.ts'
 import type { SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'

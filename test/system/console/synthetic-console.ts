@@ -18,7 +18,7 @@ import type {
 } from '../../../src/protocol/console/console-api.ts'
 import { PROTOCOL_VERSION } from '../../../src/protocol/core/version.ts'
 import type { PollStatus } from '../../../src/protocol/poller/poll-status.ts'
-import type { PendingAgent, StoreReader } from '../../../src/protocol/store/read-model.ts'
+import type { PendingAgent, StoreReader } from '../../../src/protocol/read-model.ts'
 import { parseAroundTime } from '../../../src/query/core/time-range.ts'
 import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { routeByPath } from '../../../src/query/service/https-server.ts'

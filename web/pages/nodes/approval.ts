@@ -1,5 +1,5 @@
 import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
-import type { NodeRecord } from '../../../src/protocol/query/nodes.ts'
+import type { NodeRecord } from '../../../src/protocol/query/node-records.ts'
 
 /**
  * Returns the action that approves a node's request, or else accepts an unaccepted node. The command names

@@ -1,6 +1,6 @@
 /* What the list of nodes and a node's page both show. */
 
-import type { NodeAddress, NodeProblem } from '../../../src/protocol/query/nodes.ts'
+import type { NodeAddress, NodeProblem } from '../../../src/protocol/query/node-records.ts'
 import { PageLink } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import type { NodeRow } from './node-rows.ts'

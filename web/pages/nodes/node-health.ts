@@ -1,7 +1,7 @@
 /* Combines a node's reporting with its alerts. */
 
 import { type ApiAlert, isSevere } from '../../../src/protocol/alerts/api-alerts.ts'
-import type { NodeRecord } from '../../../src/protocol/query/nodes.ts'
+import type { NodeRecord } from '../../../src/protocol/query/node-records.ts'
 import { listVictims } from '../../lib/alert-subjects.ts'
 import { type CellLevel, LEVEL_ORDER } from '../../lib/table/status.ts'
 

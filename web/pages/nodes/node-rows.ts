@@ -5,7 +5,7 @@ import { formatLabels } from '../../../src/base/text/net/labels.ts'
 import { createNodeMatcher, isLabelSelector } from '../../../src/base/text/net/node-selector.ts'
 import { compileTextSearch } from '../../../src/base/text/net/typed-address.ts'
 import type { ApiAlert } from '../../../src/protocol/alerts/api-alerts.ts'
-import type { NodeRecord } from '../../../src/protocol/query/nodes.ts'
+import type { NodeRecord } from '../../../src/protocol/query/node-records.ts'
 import {
   type Evidence,
   evaluateHealth,

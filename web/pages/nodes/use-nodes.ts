@@ -1,5 +1,5 @@
 import { isFullyEvaluated, isOpen, isOutdated } from '../../../src/protocol/alerts/api-alerts.ts'
-import type { NodeRecord } from '../../../src/protocol/query/nodes.ts'
+import type { NodeRecord } from '../../../src/protocol/query/node-records.ts'
 import type { PollState } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { type UrlParams, useLocation } from '../../lib/router.ts'

@@ -7,7 +7,7 @@ import { createNodeMatcher } from '../../../base/text/net/node-selector.ts'
 import type { RouteInput } from '../../../protocol/core/route.ts'
 import { type CommandResult, commandResults } from '../../../protocol/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
-import type { AgentRecord } from '../../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../../protocol/read-model.ts'
 import { listLabeledNodes } from '../../../settings/labels/node-labels.ts'
 import type { addLabelsRoute, deleteLabelsRoute, importLabelsRoute } from '../../../settings/labels/routes.ts'
 import {

@@ -2,7 +2,7 @@ import { toPrintable } from '../../../base/text/format/table.ts'
 import { compileFilterCondition, formatConditionValue } from '../../../base/text/net/filter-condition.ts'
 import { bindNodeMatcher } from '../../../base/text/net/node-selector.ts'
 import { formatGlobSuggestion } from '../../../base/text/parse/glob-suggestions.ts'
-import type { AgentRecord, StoreReader } from '../../../protocol/store/read-model.ts'
+import type { AgentRecord, StoreReader } from '../../../protocol/read-model.ts'
 import type {
   CustomCheck,
   CustomCheckCoverage,

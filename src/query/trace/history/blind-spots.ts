@@ -13,7 +13,7 @@ import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
 import { computeHeartbeatTimeoutMs } from '../../../protocol/core/heartbeat-timing.ts'
 import { EVENT_UNCERTAINTY_MS } from '../../../protocol/outages/uncertainty.ts'
 import { addUncollectedTables } from '../../../protocol/query/uncollected-tables.ts'
-import type { AgentRecord } from '../../../protocol/store/read-model.ts'
+import type { AgentRecord } from '../../../protocol/read-model.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 
 /** A change that took longer to arrive was spooled. A shorter delay only adds to its uncertainty. */

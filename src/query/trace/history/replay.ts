@@ -7,7 +7,7 @@ import { untraceableReasons } from '../../../network/forwarding/path-outcomes.ts
 import { NetworkState } from '../../../network/state/network-state.ts'
 import { isReplicaStale } from '../../../protocol/core/heartbeat-timing.ts'
 import { ORDERING_MS } from '../../../protocol/outages/uncertainty.ts'
-import type { AgentRecord, HistoryGap } from '../../../protocol/store/read-model.ts'
+import type { AgentRecord, HistoryGap } from '../../../protocol/read-model.ts'
 import { SnapshotLoader } from '../snapshot-loader.ts'
 import { MAX_TRACE_WALL_MS, type TraceResult } from '../trace.ts'
 import { BlindSpots } from './blind-spots.ts'

@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { CollectionHealth } from '../../../../src/agent/collect/collection-health.ts'
 import { linuxTables } from '../../../../src/collect/linux/index.ts'
 import { listUnreadableTables } from '../../../../src/network/state/unreadable-tables.ts'
-import { NOT_COLLECTED_YET } from '../../../../src/protocol/store/read-model.ts'
+import { NOT_COLLECTED_YET } from '../../../../src/protocol/read-model.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent } from '../../../support/query/fake-reader.ts'
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { BatchWriter } from '../../../../src/agent/diff/batch-writer.ts'
 import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
-import type { CollectionFailure } from '../../../../src/protocol/store/read-model.ts'
+import type { CollectionFailure } from '../../../../src/protocol/read-model.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 
 const table = sampleTable('port', [])

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { recordAgentStatuses } from '../../../../src/history/ingest/agent-status-recorder.ts'
-import { NOT_COLLECTED_YET } from '../../../../src/protocol/store/read-model.ts'
+import { NOT_COLLECTED_YET } from '../../../../src/protocol/read-model.ts'
 import { agent, FakeReader, HOUR, NOW, polledDevice, SECOND } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 

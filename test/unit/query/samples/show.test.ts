@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { PROTOCOL_VERSION } from '../../../../src/protocol/core/version.ts'
 import { formatWarnings } from '../../../../src/protocol/messages/query-warnings.ts'
-import type { AgentRecord } from '../../../../src/protocol/store/read-model.ts'
+import type { AgentRecord } from '../../../../src/protocol/read-model.ts'
 import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, healthy, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import {

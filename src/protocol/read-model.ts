@@ -1,13 +1,13 @@
-import type { Row, StoredRow } from '../../tables/core/table.ts'
-import type { UnseenSubjects } from '../agent/missing-tools.ts'
-import type { Alert, AlertingStatus } from '../alerts/alert.ts'
-import type { DeliveryRecord } from '../alerts/notifications.ts'
-import type { ValidationStatus } from '../alerts/validation-result.ts'
-import type { BaselineRows } from '../checks/baseline.ts'
-import type { ChangeLoss, ReportedLoss } from '../core/lost-changes.ts'
-import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
-import type { Silence } from '../notifier/silence.ts'
-import type { PollStatus } from '../poller/poll-status.ts'
+import type { Row, StoredRow } from '../tables/core/table.ts'
+import type { UnseenSubjects } from './agent/missing-tools.ts'
+import type { Alert, AlertingStatus } from './alerts/alert.ts'
+import type { DeliveryRecord } from './alerts/notifications.ts'
+import type { ValidationStatus } from './alerts/validation-result.ts'
+import type { BaselineRows } from './checks/baseline.ts'
+import type { ChangeLoss, ReportedLoss } from './core/lost-changes.ts'
+import type { DeferredNewHostStats, QuotaViolation } from './messages/quota-reasons.ts'
+import type { Silence } from './notifier/silence.ts'
+import type { PollStatus } from './poller/poll-status.ts'
 
 /** The stored state of one agent. Times are in epoch milliseconds. */
 export interface AgentRecord {
