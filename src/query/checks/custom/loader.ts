@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
 import { ConfigError, type ConfigIssue, formatIssue } from '../../../base/config/config-error.ts'
-import { readUserTextIfExists } from '../../../base/config/text-decoding.ts'
+import { decodeUserText } from '../../../base/config/text-decoding.ts'
 import { yaml } from '../../../base/config/yaml/library.ts'
 import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../base/config/yaml-files.ts'
 import {
@@ -9,6 +9,7 @@ import {
   parseYamlFile,
   toConfigIssues,
 } from '../../../base/config/yaml-validation.ts'
+import { readBytesIfExists } from '../../../base/platform/files.ts'
 import { isNodePattern } from '../../../base/text/net/node-selector.ts'
 import { approximateRegex } from '../../../base/text/parse/glob-suggestions.ts'
 import { SETTING_NAME_PATTERN } from '../../../protocol/values/schemas.ts'
@@ -43,11 +44,11 @@ export class CustomCheckLoader {
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async load(): Promise<CustomCheck[]> {
     const files = listYamlFiles(this.directory)
-    const texts = files.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
-    const key = JSON.stringify([files, texts])
+    const contents = files.slice(0, MAX_CHECKS).map((path) => readBytesIfExists(path) ?? Buffer.alloc(0))
+    const key = JSON.stringify([files, contents.map((bytes) => bytes.toString('latin1'))])
     if (this.cache?.key !== key) {
       this.doubts = []
-      this.cache = { key, load: parseChecks(this.directory, files, texts, this.doubts) }
+      this.cache = { key, load: parseChecks(this.directory, files, contents, this.doubts) }
     }
     return this.cache.load
   }
@@ -56,16 +57,16 @@ export class CustomCheckLoader {
 async function parseChecks(
   directory: string,
   paths: readonly string[],
-  texts: readonly string[],
+  contents: readonly Buffer[],
   warnings: ConfigIssue[],
 ): Promise<CustomCheck[]> {
   const checks: CustomCheck[] = []
   const errors: ConfigIssue[] = []
   if (paths.length > MAX_CHECKS)
     errors.push({ path: directory, message: `has more than ${MAX_CHECKS} checks` })
-  for (const [i, text] of texts.entries()) {
+  for (const [i, bytes] of contents.entries()) {
     try {
-      checks.push(await parseCheck(paths[i]!, text, warnings))
+      checks.push(await parseCheck(paths[i]!, decodeUserText(paths[i]!, bytes), warnings))
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       errors.push(...error.issues)

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -55,3 +55,13 @@ it.each(Object.keys(LOADERS))(
     await expect(lines.join('')).toMatchFileSnapshot(join(FIXTURES, `${kind}.txt`))
   },
 )
+
+it('a custom check in another encoding does not hide the errors of the others', async ({
+  onTestFinished,
+}) => {
+  const directory = mkdtempSync(join(tmpdir(), 'config-files-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, 'a.yml'), '# für\n', 'latin1')
+  writeFileSync(join(directory, 'b.yml'), 'table: nothing\n')
+  await expect(new CustomCheckLoader(directory).load()).rejects.toThrow(/a\.yml.*not UTF-8.*b\.yml/s)
+})
