@@ -2,14 +2,14 @@ import { expect, it } from 'vitest'
 import { listRepoFiles, readRepoFile } from '../../../support/markdown.ts'
 
 const KEYWORDS = ['and', 'elseif', 'function', 'if', 'in', 'not', 'or', 'return', 'until', 'while']
+/** The others are cached in locals (prelude.lua). */
+const BUILTINS = ['error', 'select']
 
 /** Lists the functions that a Lua text calls, but declares neither as a local nor as a parameter. */
 function listUndeclared(lua: string): string[] {
-  const code = lua.replace(/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|--.*/g, '')
-  const declarations = code.match(
-    /\blocal (function \w+|\w+(,\s+\w+)*)|\bfunction[ \w]*\([^)]*\)|\bfor .* in/g,
-  )
-  const declared = new Set([...KEYWORDS, ...declarations!.join().match(/\w+/g)!])
+  const code = lua.replace(/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|--\[\[[\s\S]*?\]\]|--.*/g, '')
+  const declarations = code.match(/\blocal (?!function)\w+(,\s+\w+)*|\bfunction[ \w]*\([^)]*\)|\bfor .* in/g)
+  const declared = new Set([...KEYWORDS, ...BUILTINS, ...declarations!.join().match(/\w+/g)!])
   return [...new Set(code.match(/(?<![.:\w])[a-z_]\w*(?= ?\()/g))].filter((name) => !declared.has(name))
 }
 
