@@ -351,7 +351,19 @@ function defineTests() {
   })
 
   it('keep data and configuration on removal, and nothing on purge', async () => {
+    // A fake backup that runs until the removal interrupts it.
+    const dropIns = '/run/systemd/system/cts-backup.service.d'
+    const slowBackup = `mkdir -p ${dropIns}
+      printf '[Service]\\nExecStart=\\nExecStart=/bin/sleep 600\\n' >${dropIns}/slow.conf
+      systemctl daemon-reload
+      systemctl restart --no-block cts-backup.service`
+    expect(await machine.system('sh', '-ec', slowBackup)).toMatchObject({ status: 0 })
+    await until('the backup runs', async () => {
+      const { out } = await machine.system('systemctl', 'status', 'cts-backup.service')
+      return /Main PID: \d+ \(sleep\)/.test(out)
+    })
     expect(await machine.system('dpkg', '--remove', 'netq-ts', 'netq-agent')).toMatchObject({ status: 0 })
+    await machine.system('rm', '-r', dropIns)
     expect(await processes()).toEqual([])
     expect(await files()).toContain('/etc/cts/secrets.json')
     await expectHealthy([machine])
