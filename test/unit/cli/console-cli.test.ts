@@ -1,6 +1,8 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
@@ -55,7 +57,9 @@ it('the help lists only the commands available in the console', async () => {
 
 it('no console command reads a file on the server', () => {
   const file = join(root, 'secret')
-  writeFileSync(file, 'server-only secret')
+  // Commands that expect a certificate or a key refuse a file without one.
+  const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })
+  writeFileSync(file, `server-only secret\n${rootCertificates[0]}\n${key}`)
   const reads = (command: CliCommand) => {
     if (!('request' in command)) return false
     const args = Object.fromEntries(getCommandGrammar(command).values.map((name) => [name, file]))

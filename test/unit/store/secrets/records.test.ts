@@ -77,9 +77,10 @@ test('the old key converts all secrets to a new one', () => {
 test.each([
   ['sites', SITE],
   ['sso', SSO],
-])('an edit of %s is stored encrypted', (key, record) => {
-  const edit = encryptEdit(KEY, 'named', { key, do: 'replace', record, previous: 'stored' })
-  expect([JSON.stringify(edit.record), edit.previous]).toEqual([ENCRYPTED[key][record.name], 'stored'])
+])('an edit of %s is stored encrypted', (hash, record) => {
+  const write = { hash, field: record.name, requires: { is: 'unchanged', previous: 'stored' } }
+  const edit = encryptEdit(KEY, 'configuration', { records: [{ ...write, text: JSON.stringify(record) }] })
+  expect(edit.records).toEqual([{ ...write, text: ENCRYPTED[hash][record.name] }])
 })
 
 test('without the key, only the objects with a secret are broken, and each has its command', async () => {
