@@ -56,8 +56,7 @@ const CASES: Case[] = [
   ['api-tokens', 'add api-token dashboard', 'show api-token', /^dashboard /m],
   ['backup-recipients', 'add backup-recipient vault key <recipient>', 'show backup-recipient', /^vault /m],
   ['snapshots', 'add snapshot before', 'show snapshot', /^before /m],
-  // A planned change has no directory. It marks a time, as a snapshot does.
-  ['snapshots', 'change begin recabling', 'change list', /^recabling /m],
+  ['changes', 'change begin recabling', 'change list', /^recabling /m],
   ['suppressions', 'add suppression spare check interfaces about swp3*', 'show suppression', /^spare /m],
   ['validations', 'add validation peering type bgp every 5m', 'config ts show validation', /^peering +bgp /m],
   ['sites', 'add site london local', 'show site', /^london /m],
