@@ -20,8 +20,9 @@ try {
   // Without root the process keeps the default weight.
 }
 
-// The deadlines of checks and traces must not pass while a background run starves.
-if (IS_BACKGROUND) performance.now = createCpuClock()
+// The deadlines of checks and traces must not pass while a background run starves. Files share their
+// process, and each further clock on top of the first would slow down every reading.
+if (IS_BACKGROUND && !Object.hasOwn(performance, 'now')) performance.now = createCpuClock()
 
 /** Returns a clock of this process's CPU time. It costs a system call at most once per millisecond. */
 function createCpuClock(): () => number {
