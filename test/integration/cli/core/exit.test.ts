@@ -1,7 +1,9 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
@@ -59,12 +61,15 @@ const remote = buildCommands(tables).filter((command): command is Remote => 'req
 
 let root: string
 const getInventoryPath = () => join(root, 'inventory.json')
+const getPemPath = () => join(root, 'site.pem')
 beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), 'exit-'))
   writeFileSync(
     getInventoryPath(),
     JSON.stringify({ _meta: { hostvars: { leaf01: { role: 'leaf' } } }, all: { hosts: ['leaf01'] } }),
   )
+  const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })
+  writeFileSync(getPemPath(), `${rootCertificates[0]}\n${key}`)
 })
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
@@ -98,8 +103,10 @@ async function expectAll(expected: (command: Remote) => number): Promise<void> {
     const words = toShortestWords(getCommandGrammar(command).root)
     // The key would otherwise come from standard input.
     if (words.includes('ssh-key')) words.push('file', import.meta.filename)
-    // This command parses its file before it sends anything.
-    const [status] = await netq(...(words.includes('import') ? words.with(-1, getInventoryPath()) : words))
+    // These commands parse their files before they send anything.
+    if (words.includes('import')) words.splice(-1, 1, getInventoryPath())
+    if (command.usage.includes('add certificate')) words.splice(-3, 3, getPemPath(), 'key', getPemPath())
+    const [status] = await netq(...words)
     statuses[formatUsageLines(command)[0]!] = status
   }
   expect(statuses).toEqual(
