@@ -205,7 +205,7 @@ function defineTests(): void {
     await purge()
     await expectSuccess(PREVIOUS)
     // The agents of the purged cluster have pinned its certificates.
-    rmSync(join(directory, 'load'), { recursive: true })
+    rmSync(join(directory, 'load'), { recursive: true, force: true })
     cluster.load.start()
     await cluster.waitUntilHealthy()
     await expectRefusal(/needs every server/, STOPPED, { options: '--limit ts01,ts02' })
