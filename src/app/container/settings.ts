@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { findServerListProblem } from '../../base/config/server-list-validation.ts'
 import { filterServices, type ServiceName } from '../../base/platform/service-catalog.ts'
-import { API_TOKEN_PATTERN } from '../../base/text/net/credential-formats.ts'
+import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
 
 export type ContainerRole = 'server' | 'agent'

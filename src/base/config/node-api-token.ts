@@ -1,7 +1,7 @@
 import { replaceFileForServiceGroup } from '../platform/accounts.ts'
 import { readFileIfExists } from '../platform/files.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { API_TOKEN_PATTERN } from '../text/net/credential-formats.ts'
+import { API_TOKEN_PATTERN } from '../text/net/api-token.ts'
 
 /** Saves the API token that this node's netqd presents, readable only by root and the service user. */
 export function writeNodeApiToken(paths: InstallPaths, token: string): void {

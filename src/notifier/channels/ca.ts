@@ -1,4 +1,4 @@
-import { parseCertificates } from '../../base/text/net/credential-formats.ts'
+import { parseCertificates } from '../../base/text/net/certificates.ts'
 import { toSingleLine } from '../page/format.ts'
 
 /** Returns e.g. `CN=Example CA (expires 2030-01-01)`. */

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod'
 import { strictMappingSchema } from '../../base/config/yaml-validation.ts'
-import { parseCertificates } from '../../base/text/net/credential-formats.ts'
+import { parseCertificates } from '../../base/text/net/certificates.ts'
 import { isHttpUrl } from '../../base/text/net/endpoint.ts'
 import { parseProxyUrl } from '../../base/text/net/proxy-url.ts'
 import { SEVERITIES, type Severity } from '../../protocol/alerts/notifications.ts'

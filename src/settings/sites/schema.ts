@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
-import { API_TOKEN_PATTERN } from '../../base/text/net/credential-formats.ts'
+import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
 import { FINGERPRINT_PATTERN, shortenFingerprint } from '../../base/text/net/fingerprint.ts'
 import { ipSchema } from '../../protocol/values/schemas.ts'
 import {

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { API_TOKEN_PATTERN } from '../../base/text/net/credential-formats.ts'
+import { API_TOKEN_PATTERN } from '../../base/text/net/api-token.ts'
 import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../settings/api-tokens/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readNamedRecord } from './read.ts'

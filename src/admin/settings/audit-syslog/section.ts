@@ -1,6 +1,6 @@
 /** The configuration file does not have this setting, because an API token may apply a file. */
 
-import { parseCertificates } from '../../../base/text/net/credential-formats.ts'
+import { parseCertificates } from '../../../base/text/net/certificates.ts'
 import { isUnicastAddress } from '../../../base/text/net/ip.ts'
 import { type AuditSyslog, auditSyslogSchema } from '../../../protocol/access/audit-syslog.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { findServerListProblem } from '../../../base/config/server-list-validation.ts'
 import type { Logger } from '../../../base/platform/log.ts'
-import { API_TOKEN_PATTERN } from '../../../base/text/net/credential-formats.ts'
+import { API_TOKEN_PATTERN } from '../../../base/text/net/api-token.ts'
 import { parseFingerprintPrefix } from '../../../base/text/net/fingerprint.ts'
 import { normalizeServerAddress } from '../../../base/text/net/ip.ts'
 import { type RouteRequest, serveRoute } from '../../../http/serve-route.ts'

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { checkProvider } from '../../../access/auth/sso/provider.ts'
-import { parseCertificates } from '../../../base/text/net/credential-formats.ts'
+import { parseCertificates } from '../../../base/text/net/certificates.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
 import { hasLostSecret } from '../../../settings/framework/lost-secret.ts'
 import {

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { attempt } from '../../attempt.ts'
-import { CERTIFICATE_PATTERN, parseCertificates } from '../../text/net/credential-formats.ts'
+import { CERTIFICATE_PATTERN, parseCertificates } from '../../text/net/certificates.ts'
 
 /** The file that `update-ca-certificates` writes. */
 const SYSTEM_BUNDLE = '/etc/ssl/certs/ca-certificates.crt'

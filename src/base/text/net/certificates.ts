@@ -7,5 +7,3 @@ export const CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[^-]+-----END CER
 export function parseCertificates(text: string): X509Certificate[] | undefined {
   return attempt(() => text.match(CERTIFICATE_PATTERN)?.map((pem) => new X509Certificate(pem)), undefined)
 }
-
-export const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/

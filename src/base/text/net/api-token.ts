@@ -1,0 +1,1 @@
+export const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/
