@@ -128,8 +128,9 @@ export class AlertRouter {
   private matchSilences(condition: AlertCondition): boolean {
     const { source, name, peer, message, severity } = condition
     const { kind, gap, doubt, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)
+    const thresholdRule = source === 'threshold' ? name : undefined
     const matches = (location: Location, type?: string) =>
-      findSilence(toEvent(location, severity, type), this.settings) !== undefined
+      findSilence(toEvent(location, severity, type), this.settings, thresholdRule) !== undefined
     const matchesAll = (nodes: readonly string[]) =>
       nodes.length > 0 && nodes.every((hostname) => matches({ hostname, message }))
     // The node blamed for a missing route may be only one of those that lack it.

@@ -71,12 +71,20 @@ function needsReplacedEvent({ recovers }: Event, name: string, { integrations }:
   return !integration || (recovers && integration.type === 'pagerduty')
 }
 
-/** Returns the name of the first silence that matches the event. */
-export function findSilence(event: Event, settings: NotifierSettings): string | undefined {
-  return settings.silences.find(
-    (silence) =>
-      isSilenceActive(silence, event.time) && findMismatches(silence.rule, event, settings).length === 0,
-  )?.name
+/**
+ * Returns the name of the first silence that matches the event. No other code matches silences to findings.
+ * @param thresholdRule the name of the rule, if the event stands for the breach of a threshold
+ */
+export function findSilence(
+  event: Event,
+  settings: NotifierSettings,
+  thresholdRule?: string,
+): string | undefined {
+  return settings.silences.find((silence) => {
+    const { rule, ...fields } = silence.rule
+    if (rule !== undefined && rule !== thresholdRule) return false
+    return isSilenceActive(silence, event.time) && findMismatches(fields, event, settings).length === 0
+  })?.name
 }
 
 /** The result of `routeEvent`, with a line-by-line explanation. */

@@ -2,10 +2,13 @@ import { parseIsoTime } from '../../base/text/parse/time.ts'
 import { findZoneOffset } from '../../base/text/parse/timestamp.ts'
 import type { FilterRule } from '../alerts/notifications.ts'
 
+/** The keys of a filter, and `rule`: the exact name of the threshold rule whose breaches match. */
+export type SilenceRule = FilterRule & { readonly rule?: string }
+
 /** Holds back the notifications that match its rule. Times are in epoch milliseconds. */
 export interface Silence {
   readonly name: string
-  readonly rule: FilterRule
+  readonly rule: SilenceRule
   /** Absent if it took effect when it was added. */
   readonly from?: number
   readonly until: number
