@@ -1,4 +1,5 @@
 // Generated from src/settings/index.ts by `npm run docs`. Do not edit.
+import { acceptanceSetting } from './acceptances/schema.ts'
 import { apiTokenSetting } from './api-tokens/schema.ts'
 import { backupRecipientSetting } from './backup-recipients/schema.ts'
 import { snapshotSetting } from './snapshots/schema.ts'
@@ -13,6 +14,7 @@ export const storedSettings = [
   apiTokenSetting,
   backupRecipientSetting,
   snapshotSetting,
+  acceptanceSetting,
   suppressionSetting,
   validationSetting,
   siteSetting,

@@ -1,0 +1,81 @@
+import { z } from 'zod'
+import { alertIdSchema, commentSchema } from '../../protocol/alerts/acknowledgment.ts'
+import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
+
+export const MAX_PATTERN_CHARS = 253
+const patternSchema = z.string().max(MAX_PATTERN_CHARS)
+
+/** `netq accept alert`. A restore can bring the record to a cluster in which another alert has this ID. */
+const alertSelectorSchema = z.object({
+  kind: z.literal('alert'),
+  id: alertIdSchema,
+  firedAt: z.exactOptional(z.number()),
+  summary: z.string(),
+})
+
+/** `netq accept loss`. `id` is a Loss ID, or `all`. */
+const lossSelectorSchema = z.object({ kind: z.literal('loss'), id: z.string().max(40) })
+
+/** `netq add suppression`. An absent field matches everything. */
+const patternSelectorSchema = z.object({
+  kind: z.literal('pattern'),
+  check: z.string().max(40),
+  /** Test numbers, such as `0,2-4`. */
+  tests: z.exactOptional(patternSchema),
+  /** A hostname, glob or label selector. */
+  hostname: z.exactOptional(patternSchema),
+  /** See `compileFailureMatcher`. */
+  about: z.exactOptional(patternSchema),
+})
+
+/** The `expect` patterns of a planned change. See `parseFindingPattern`. */
+const changeSelectorSchema = z.object({
+  kind: z.literal('change'),
+  change: z.string(),
+  expect: z.array(z.string()).readonly(),
+})
+
+/** A failure as it was accepted. The first three fields are those of its condition's key. */
+const boundFindingSchema = z.object({
+  testId: z.string(),
+  hostname: z.string(),
+  subject: z.string(),
+  severity: z.exactOptional(z.enum(SEVERITIES)),
+  /** The ends, nodes and flows that lose traffic. */
+  victims: z.exactOptional(z.array(z.string()).readonly()),
+  pairs: z.exactOptional(z.int()),
+})
+
+const acceptanceSchema = namedRecordSchema.extend({
+  comment: z.exactOptional(commentSchema),
+  /** In epoch milliseconds. Without it, only what failed at the start is covered, until that clears. */
+  until: z.exactOptional(z.int()),
+  selector: z.discriminatedUnion('kind', [
+    alertSelectorSchema,
+    lossSelectorSchema,
+    patternSelectorSchema,
+    changeSelectorSchema,
+  ]),
+  /** For a pattern without an end: what it still covers. Absent until the checks have told that. */
+  findings: z.exactOptional(z.array(boundFindingSchema).readonly()),
+  /** What it took out of the baseline, so that undoing it can put that back. Only the baseline reads it. */
+  removed: z.exactOptional(z.string()),
+})
+
+/** An operator's statement that a finding is intended: its check passes, and it raises no alert. */
+export type Acceptance = Readonly<z.infer<typeof acceptanceSchema>>
+export type PatternSelector = z.infer<typeof patternSelectorSchema>
+export type BoundFinding = z.infer<typeof boundFindingSchema>
+
+export const acceptanceSetting: SettingStorage<Acceptance> = {
+  noun: 'acceptance',
+  showCommand: 'netq show acceptances',
+  key: 'acceptances',
+  restore: 'adopt',
+  schema: acceptanceSchema,
+  maxRecords: 1000,
+  compare: (a, b) => a.created - b.created,
+}
+
+export const isAcceptanceActive = ({ until = Infinity }: Acceptance, now: number): boolean => now < until
