@@ -207,6 +207,7 @@ export class CauseGrouper {
           this.beginsWith(fault, other) &&
           !isAftermath(other, fault) &&
           !isTakenOver(other, fault) &&
+          !followsRoute(other, fault) &&
           (!other.group.isSilencedOrAccepted || mayBeSilenced()),
       )
     })
@@ -382,6 +383,11 @@ const isTakenOver = ({ member }: Placed, { kind, detectedAt }: Fault) =>
   (kind === 'host-gap' || kind === 'overlay-gap') &&
   getDiagnosis(member.condition).isFilter === true &&
   detectedAt - member.detectedAt > ONSET_MS
+
+/** `rp_filter` rejects a source because its node has lost the route to it, and not the other way around. */
+const followsRoute = ({ member: { condition } }: Placed, { members }: Fault) =>
+  getDiagnosis(condition).isReversePath === true &&
+  members.some((member) => getDiagnosis(member.condition).gap?.nodes.includes(condition.hostname))
 
 const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank
 const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss

@@ -58,6 +58,16 @@ const listSupports = (facts: Facts) => [
   ...toKeys('node', listEnds(facts)),
 ]
 
+/**
+ * One wrong route loses both directions on a node with `rp_filter`: the node's packets to a host, and the
+ * host's packets, whose source it now rejects.
+ */
+function listWrongRoutes({ hostname, loss, gap, isFilter, isReversePath }: Facts): string[] {
+  if (!loss || isFilter) return []
+  const hosts = gap?.origins ?? (isReversePath ? loss.from : loss.to)
+  return (gap?.nodes ?? [hostname]).flatMap((node) => toKeys(`route of ${node} to`, hosts))
+}
+
 /** What a link impairs while it keeps losing its carrier. */
 export const listFlapKeys = ({ hostname, peer }: AlertCondition): string[] =>
   toKeys('flaps', [hostname, peer])
@@ -147,6 +157,7 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
       ...toKeys('gap', [gap!.target, gap!.within]),
       ...origins.map((origin) => `gap ${identifyRoute({ ...gap!, origins: [origin] })}`),
       ...(kind === 'host-gap' ? toKeys('hosts', ends) : []),
+      ...listWrongRoutes(facts),
     ],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],
   }
@@ -231,7 +242,12 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       ],
       // A router's IPv6 addresses go with its port, which is on a switch that the node is attached to.
       suspects: new Map(toSuspects(['links'], facts.isGatewayGone ? graph.listAttachments(hostname) : [])),
-      twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
+      twins: [
+        ...signatures,
+        ...toKeys('cable', listPorts(facts)),
+        ...listVnis(facts),
+        ...listWrongRoutes(facts),
+      ],
       bursts: [`drop ${hostname}`],
       minBurst: 3,
     }

@@ -110,10 +110,13 @@ function describeLink(lead: AlertCondition, views: Views): AlertSubject {
 
 /** Names the object of an alert, or the node that its objects have in common. */
 export function describeSubject(
-  faults: readonly Views[],
+  all: readonly Views[],
   cause: ProbableCause | undefined,
   hasAgent: (hostname: string) => boolean,
 ): AlertSubject {
+  // The route that `rp_filter` follows is what an operator must repair.
+  const causes = all.filter(([lead]) => !getDiagnosis(lead!).isReversePath)
+  const faults = causes.length > 0 ? causes : all
   const { kind, protocol } = getDiagnosis(faults[0]![0]!)
   const alike = faults.filter(([lead]) => getDiagnosis(lead!).kind === kind)
   const subjects = alike.map((views) => describeFault(views, cause?.hostname))

@@ -86,6 +86,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     ],
     title: formatDropTitle(stop) ?? formatSentence(stop),
     ...(isFilterDrop(stop) && { isFilter: true }),
+    ...(code === 'rp-filter' && { isReversePath: true }),
     ...(vni && { vnis: [vni] }),
     ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
     ...((code === 'next-hop-dead' || code === 'gateway-unknown') && { isGatewayGone: true }),

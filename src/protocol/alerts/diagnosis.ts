@@ -137,6 +137,8 @@ export interface Diagnosis {
   readonly isLimitReached?: true
   /** Set for a drop by a packet filter. */
   readonly isFilter?: true
+  /** Set for a drop by `rp_filter`, which follows the node's own route to the source. */
+  readonly isReversePath?: true
   readonly peerInterface?: string
   /** The interfaces of the node that are down, and that this one runs over. */
   readonly carriers?: readonly string[]
