@@ -11,7 +11,7 @@ import { listLoadedCables } from './plan.ts'
  * and the BGP sessions, which is a fault (docs/guides/reachability.md#queue-drops).
  */
 const QUEUE = 'tbf rate 12mbit burst 16kb limit 128kb'
-/** BBR ignores loss, and overruns this queue by a tenth too. Every kernel allows Reno in a namespace. */
+/** BBR overruns this queue by a tenth, which is a warning. Every kernel allows Reno in a namespace. */
 const USE_RENO = 'echo reno >/proc/sys/net/ipv4/tcp_congestion_control\n'
 const TRANSFER_COUNT = 4
 /** From a brief burst to a state that lasts longer than netq takes to page. */

@@ -13,6 +13,12 @@ import { bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
+/**
+ * TCP backs off long before it loses this share, even BBR, which ignores a tenth or more. Below it, the queue
+ * is only kept full, and its traffic gets through.
+ */
+const OVERLOAD_PERCENT = 50
+
 /** A queue that passes nothing ends the paths of the model, which reports it. */
 const isLossy = ({ row }: StoredRow): boolean =>
   typeof row.lossPercent === 'number' && !(row.kind === 'qdisc' && row.drops === 'all')
@@ -42,9 +48,13 @@ export const queueDropsTest: CheckTest = {
         since,
         listParts() {
           const subject = `queue-drops ${port}`
-          const title = `the ${culprit} of ${hostname} ${port} drops packets`
+          const place = `the ${culprit} of ${hostname} ${port}`
+          const part = { subject, interface: port }
+          const drop = { kind: 'drop', object: subject } as const
+          if (Number(row.lossPercent) < OVERLOAD_PERCENT)
+            return [{ ...part, severity: 'WARNING', diagnosis: { ...drop, title: `${place} is congested` } }]
           const loss = { from: [hostname], to: [peer] }
-          return [{ subject, interface: port, diagnosis: { kind: 'drop', object: subject, title, loss } }]
+          return [{ ...part, diagnosis: { ...drop, title: `${place} drops packets`, loss } }]
         },
       }
     })

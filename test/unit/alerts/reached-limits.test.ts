@@ -102,3 +102,25 @@ test.each([0, 1])('a rule is shown whole only up to its limit: %i beyond', async
   const { reasons } = await runCheck(leafSpine().put('connection-limit', 'server02', row), 'reachability')
   expect(reasons.map((reason) => reason.endsWith(rule))).toEqual([excess === 0])
 })
+
+test('a queue that TCP keeps full warns, and the same alert is an outage when it is overloaded', async () => {
+  const QUEUE = {
+    kind: 'qdisc',
+    name: 'tbf',
+    interface: 'swp1',
+    hook: 'egress',
+    family: 'any',
+    drops: 'some',
+  }
+  const dropping = (lossPercent) => leafSpine().put('filter', 'leaf01', { ...QUEUE, lossPercent })
+  const pipeline = await start()
+  pipeline.tables = [...pipeline.tables, 'filter']
+  await pipeline.report(dropping(25)).run(30)
+  expect(pipeline.pages).toEqual(['WARNING the queue (tbf) of leaf01 swp1 is congested'])
+  expect(pipeline.recorder.getState().outages.size).toBe(0)
+  await pipeline.report(dropping(50)).run(10)
+  expect(pipeline.pages.slice(1)).toEqual([
+    expect.stringMatching(/^CRITICAL the queue \(tbf\) of leaf01 swp1/),
+  ])
+  expect([pipeline.alerts.length, pipeline.recorder.getState().outages.size]).toEqual([1, 1])
+})
