@@ -50,6 +50,15 @@ export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRo
   })
 }
 
+/**
+ * Puts back what an acceptance has taken out of the baseline. Call it before the record is deleted, so that
+ * an interrupted command can be repeated. Resolves to false if not all of it had been kept.
+ */
+export async function restoreBaseline(deps: BaselineRouteDeps, name: string): Promise<boolean> {
+  const { isIncomplete } = await editBaseline(deps, { undo: name })
+  return !isIncomplete
+}
+
 /** Runs a command on the master. If it throws ApiError, nothing was changed. */
 export async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
   const master = findWritableServer(await pollForMaster(deps))
@@ -76,9 +85,9 @@ export async function editBaselineLocally(
     ).catch(errorMessage)
     if (typeof reply === 'string')
       return { problem: `netqd on the master gave no result: ${reply.slice(0, MAX_REASON_CHARS)}` }
-    const { edit, problem, accepted, destinations } = reply
+    const { edit, problem, accepted, destinations, isIncomplete } = reply
     if (problem !== undefined) return { problem }
-    if (edit && ('learn' in command || accepted.length > 0)) {
+    if (edit && ('learn' in command || 'undo' in command || accepted.length > 0)) {
       const redis = await deps.local.redisWithLongTimeout()
       if (!(await applyBaselineEdit(redis, edit))) continue
       if (!(await waitForReplicaAck(redis, await fetchClusterSize(deps))))
@@ -93,7 +102,7 @@ export async function editBaselineLocally(
     // The audit log has only the command, which may say `all`.
     for (const loss of listed)
       deps.log.info(commandResults.format(commandResults.create('loss-accepted', loss)))
-    return { accepted: listed, acceptedCount: accepted.length, destinations }
+    return { accepted: listed, acceptedCount: accepted.length, destinations, isIncomplete }
   }
   return { problem: 'it kept changing while the edit was computed' }
 }

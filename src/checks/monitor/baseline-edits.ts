@@ -16,7 +16,7 @@ import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import type { BaselineEdit, BaselineEditReply } from '../../protocol/checks/baseline.ts'
+import type { BaselineEdit, BaselineEditReply, BaselineRows } from '../../protocol/checks/baseline.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -83,7 +83,7 @@ export function planImmediateLearning(snapshot: NetworkState): BaselineEditReply
   const network = observeNetwork(snapshot)
   const next = network && new BaselineLearner(0).step(baseline, network, 0)
   const edit = next && baseline.planEdit(next.expectations, true, next.oldAgents)
-  const reply = toReply(snapshot, edit, [])
+  const reply = toReply(snapshot.baseline, edit, [])
   return network ? reply : { ...reply, problem: 'the network has too many pairs to evaluate them all' }
 }
 
@@ -92,11 +92,13 @@ export type LossSelector = (finding: TestFinding, hostname: string, test: CheckT
 /**
  * Plans to accept the losses of the chosen findings.
  * @param otherTests the tests of other checks that report losses
+ * @param name that of the acceptance, by which `planUndo` takes it back
  */
 export function planAcceptance(
   snapshot: NetworkState,
   isChosen: LossSelector,
   otherTests: readonly CheckTest[],
+  name?: string,
 ): BaselineEditReply {
   const tests = [
     forwardingTest,
@@ -125,9 +127,16 @@ export function planAcceptance(
       ? [[toRouteKey('default', `${key.ip}/${getIpVersion(key.ip) === 6 ? 128 : 32}`), sources]]
       : [],
   )
-  const edit = baseline.planAcceptance([...losses, ...routes])
+  const edit = baseline.planAcceptance([...losses, ...routes], name)
   const accepted = chosen.map(({ about, hostname, reason }) => ({ id: about.lossId!, hostname, reason }))
-  return toReply(snapshot, edit, edit ? accepted : [])
+  return toReply(snapshot.baseline, edit, edit ? accepted : [])
+}
+
+/** Plans to expect again what an acceptance has taken out of the baseline. */
+export function planUndo(rows: BaselineRows, name: string): BaselineEditReply {
+  const baseline = Baseline.of(rows)
+  const reply = toReply(rows, baseline.planUndo(name), [])
+  return baseline.undoLog.isComplete(name) ? reply : { ...reply, isIncomplete: true }
 }
 
 /** Adds the opposite pairs that have lost their replies with these. They would otherwise fail next. */
@@ -149,7 +158,7 @@ function addMirroredLosses(snapshot: NetworkState, losses: readonly Loss[]): Los
 }
 
 function toReply(
-  { baseline }: NetworkState,
+  baseline: BaselineRows,
   edit: BaselineEdit | undefined,
   accepted: BaselineEditReply['accepted'],
 ): BaselineEditReply {

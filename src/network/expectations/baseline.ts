@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { parsePrefix } from '../../base/text/net/ip.ts'
 import {
@@ -8,7 +7,7 @@ import {
 } from '../../protocol/checks/baseline.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'
-import { type Attachment, EdgeMemory } from '../state/edge-memory.ts'
+import { EdgeMemory } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import {
   type BaselineSource,
@@ -16,40 +15,22 @@ import {
   type DestinationKind,
   formatSource,
   parseStoredKey,
-  parseStoredSource,
   renameHost,
   toPlainSource,
 } from './baseline-keys.ts'
+import {
+  digest,
+  type Expectation,
+  type Expectations,
+  formatRows,
+  parseJson,
+  parseRow,
+  rowSchema,
+} from './baseline-rows.ts'
+import { isUndoKey, UndoLog } from './baseline-undo.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
-/** What is expected of one destination. */
-export interface Expectation {
-  /** Destinations with equal sources share one set. */
-  readonly sources: ReadonlySet<BaselineSource>
-  /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
-  readonly origins: readonly string[]
-  /**
-   * The last address of a `host`, which tells a move from a loss. Of a link's `route`, its `gateway`. Of a
-   * `service`, the address that clients use.
-   */
-  readonly address?: string | undefined
-  /** When a `flow`, a `service` or a `kube` address was learned, in epoch milliseconds. */
-  readonly since?: number | undefined
-  /** The size of a `table`. */
-  readonly size?: TableSize | undefined
-  /** Set for an `endpoint`, an `outside` prefix and a `gateway`. */
-  readonly attachment?: Attachment | undefined
-}
-
-/** Numbers of routes, without the default and host routes. */
-export interface TableSize {
-  /** The learned ones for prefixes that no monitored node has. */
-  readonly outside: number
-  /** Those, and the ones for monitored subnets. */
-  readonly total: number
-}
-
-export type Expectations = ReadonlyMap<DestinationKey, Expectation>
+export type { Expectation, Expectations, TableSize } from './baseline-rows.ts'
 
 /** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
 export type Loss = readonly [key: DestinationKey, sources: Iterable<BaselineSource>]
@@ -57,62 +38,13 @@ export type Loss = readonly [key: DestinationKey, sources: Iterable<BaselineSour
 const FORMAT_VERSION = 1
 /** The bounds on what is remembered: the destinations, and the size of the stored rows. */
 export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
-/** It applies unless the sources of a row are so many that repeating them would fill the baseline. */
-const MAX_DESTINATIONS_PER_ROW = 1000
-/** Such a row is cut at this size. Redis accepts 4 MiB. */
-const LONG_ROW_CHARS = 3 * 2 ** 20
 /** A row without destinations, whose sources are `Baseline.oldAgents`. */
 const OLD_AGENTS_KEY = 'old-agents'
 /** A row without sources or destinations, which has `Baseline.accepted`. */
 const ACCEPTED_KEY = 'accepted'
 /** The oldest beyond this number are learned like new destinations. */
 const MAX_ACCEPTED_DESTINATIONS = 10_000
-/** Precedes `Expectation.address`, which is stored among the origins. */
-const ADDRESS_MARK = '@'
 
-const tableSizeSchema = z.object({ outside: z.number(), total: z.number() })
-const portsSchema = z.array(z.object({ hostname: z.string(), interface: z.string() }))
-const attachmentSchema = z.object({
-  mac: z.string().optional(),
-  subnet: z.string().optional(),
-  ports: portsSchema,
-  gateways: portsSchema,
-  isLocked: z.boolean().optional(),
-  isCabled: z.boolean().optional(),
-  gatewayIps: z.array(z.string()).optional(),
-  exits: portsSchema.optional(),
-  isLearned: z.boolean().optional(),
-  isBounded: z.boolean().optional(),
-})
-/** A row holds destinations that have the same sources, each as its key followed by its origins. */
-const rowSchema = z.object({
-  sources: z.array(z.string()),
-  destinations: z.array(z.tuple([z.string()], z.string())),
-  /** The destinations of these kinds are kept apart, where releases without them do not look. */
-  redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
-  announcements: z.array(z.tuple([z.string()], z.string())).default([]),
-  addresses: z.array(z.tuple([z.string()], z.string())).default([]),
-  mtus: z.array(z.tuple([z.string()], z.string())).default([]),
-  tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
-  agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
-  flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
-  kubernetes: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
-  accepted: z.array(z.tuple([z.string(), z.number()])).default([]),
-})
-const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
-  redundancy: 'redundancy',
-  announcement: 'announcements',
-  address: 'addresses',
-  mtu: 'mtus',
-  clamp: 'mtus',
-  table: 'tables',
-  endpoint: 'agentless',
-  outside: 'agentless',
-  gateway: 'agentless',
-  flow: 'flows',
-  service: 'flows',
-  kube: 'kubernetes',
-}
 const revisionSchema = z.object({
   version: z.number(),
   isFull: z.boolean().optional(),
@@ -146,12 +78,13 @@ export class Baseline {
   readonly isUnreadable: boolean
   readonly edges: EdgeMemory
   private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
+  private parsedUndoLog: UndoLog | undefined
 
   private constructor(rows: BaselineRows) {
     this.rows = rows
     const revision = parseJson(revisionSchema, rows.get(BASELINE_REVISION_KEY) ?? '{"version":1}')
     const groups = [...rows]
-      .filter(([key]) => key !== BASELINE_REVISION_KEY)
+      .filter(([key]) => key !== BASELINE_REVISION_KEY && !isUndoKey(key))
       .map(([, text]) => parseRow(text))
     this.expectations = new Map(groups.flatMap((group) => group ?? []))
     this.prefixes = this.list('route').map(([{ prefix }]) => prefix)
@@ -173,6 +106,12 @@ export class Baseline {
 
   static of(rows: BaselineRows): Baseline {
     return parsedBaselines.get(rows, () => new Baseline(rows))
+  }
+
+  /** Only edits need it, so the checks do not parse it. */
+  get undoLog(): UndoLog {
+    this.parsedUndoLog ??= UndoLog.parse(this.rows)
+    return this.parsedUndoLog
   }
 
   /** Returns the plain sources that are expected across a gap, or through NAT. */
@@ -225,38 +164,28 @@ export class Baseline {
     return next
   }
 
-  planAcceptance(losses: readonly Loss[]): BaselineEdit | undefined {
+  /** @param name that of the acceptance, under which the same edit keeps what `planUndo` needs */
+  planAcceptance(losses: readonly Loss[], name?: string): BaselineEdit | undefined {
     const added = losses.map(
       ([key]) => [key.text, this.accepted.get(key.text) ?? this.getSources(key).size] as const,
     )
-    return this.planEdit(this.accept(losses), false, this.oldAgents, new Map([...this.accepted, ...added]))
+    const next = this.accept(losses)
+    const undoLog = name === undefined ? this.undoLog : this.undoLog.record(name, this.expectations, next)
+    return this.planEdit(next, false, this.oldAgents, new Map([...this.accepted, ...added]), undoLog)
+  }
+
+  /** Returns the edit that takes an acceptance back, and keeps what has been learned since. */
+  planUndo(name: string): BaselineEdit | undefined {
+    const { undoLog } = this
+    const next = undoLog.revert(name, this.expectations)
+    return this.planEdit(next, false, this.oldAgents, this.accepted, undoLog.delete(name))
   }
 
   /** Returns the edit that gives a node another name; undefined if nothing is expected of it. */
   planRename(from: string, to: string): BaselineEdit | undefined {
-    const renameAll = <T extends BaselineSource>(sources: Iterable<T>) =>
-      new Set([...sources].map((source) => renameHost(source, from, to)))
-    const renamePort = (port: PortRef) => ({ ...port, hostname: renameHost(port.hostname, from, to) })
-    const next = new Map<DestinationKey, Expectation>()
-    for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
-      const sources = renameAll(shared)
-      for (const [key, expected] of entries) {
-        const renamed = renameHost(key, from, to)
-        const { attachment } = expected
-        next.set(renamed, {
-          ...expected,
-          sources: next.get(renamed)?.sources.union(sources) ?? sources,
-          origins: [...renameAll(expected.origins)].sort(),
-          attachment: attachment && {
-            ...attachment,
-            ports: attachment.ports.map(renamePort),
-            gateways: attachment.gateways.map(renamePort),
-            exits: attachment.exits?.map(renamePort),
-          },
-        })
-      }
-    }
-    return this.planEdit(next, false, renameAll(this.oldAgents))
+    const rename = (expectations: Expectations) => renameNode(expectations, from, to)
+    const oldAgents = new Set(this.oldAgents.values().map((name) => renameHost(name, from, to)))
+    return this.planEdit(rename(this.expectations), false, oldAgents, this.accepted, this.undoLog.map(rename))
   }
 
   /**
@@ -269,6 +198,7 @@ export class Baseline {
     isLearning: boolean,
     oldAgents = this.oldAgents,
     accepted = this.accepted,
+    undoLog = this.undoLog,
   ): BaselineEdit | undefined {
     if (this.isUnreadable) return undefined
     const fitting = isLearning
@@ -291,6 +221,7 @@ export class Baseline {
           accepted: unrepaired.slice(-MAX_ACCEPTED_DESTINATIONS),
         }),
       )
+    for (const [key, text] of undoLog.prune(expectations).toRows()) rows.set(key, text)
     const stored = [...this.rows.keys()].filter((key) => key !== BASELINE_REVISION_KEY)
     const changes = [...new Set([...stored, ...rows.keys()])]
       .map((key) => [key, rows.get(key) ?? ''] as const)
@@ -339,6 +270,32 @@ export class Baseline {
   }
 }
 
+function renameNode(expectations: Expectations, from: string, to: string): Expectations {
+  const renameAll = <T extends BaselineSource>(sources: Iterable<T>) =>
+    new Set([...sources].map((source) => renameHost(source, from, to)))
+  const renamePort = (port: PortRef) => ({ ...port, hostname: renameHost(port.hostname, from, to) })
+  const next = new Map<DestinationKey, Expectation>()
+  for (const [shared, entries] of Map.groupBy(expectations, ([, { sources }]) => sources)) {
+    const sources = renameAll(shared)
+    for (const [key, expected] of entries) {
+      const renamed = renameHost(key, from, to)
+      const { attachment } = expected
+      next.set(renamed, {
+        ...expected,
+        sources: next.get(renamed)?.sources.union(sources) ?? sources,
+        origins: [...renameAll(expected.origins)].sort(),
+        attachment: attachment && {
+          ...attachment,
+          ports: attachment.ports.map(renamePort),
+          gateways: attachment.gateways.map(renamePort),
+          exits: attachment.exits?.map(renamePort),
+        },
+      })
+    }
+  }
+  return next
+}
+
 /** Returns a copy of a snapshot that has the baseline, and so knows where the hosts without an agent are. */
 export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): NetworkState =>
   snapshot.with({ baseline: rows, edges: Baseline.of(rows).edges })
@@ -371,8 +328,6 @@ function rankDestination(key: DestinationKey): number {
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
 
-const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
-
 /** Many destinations and findings share one set of sources. */
 const digestSources = memoizeByIdentity((sources: Loss[1]) =>
   digest([...sources].map(formatSource).sort().join('\t')),
@@ -393,95 +348,4 @@ export function formatLossId(subject: string, losses: readonly Loss[] = []): str
     return `${text}\t${unions.get(id) ?? id}`
   })
   return digest([subject, ...lines.sort()].join('\n')).slice(0, 6)
-}
-
-function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
-  try {
-    return schema.safeParse(JSON.parse(text)).data
-  } catch {
-    return undefined
-  }
-}
-
-/** Returns undefined if any part of the row is malformed. */
-function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | undefined {
-  const row = parseJson(rowSchema, text)
-  if (!row) return undefined
-  const sources = new Set(row.sources.map(parseStoredSource))
-  const parsePlace = (stored: readonly string[]) => {
-    const origins = stored.filter((origin) => !origin.startsWith(ADDRESS_MARK))
-    const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
-    return { sources, origins, ...(address && { address }) }
-  }
-  const plain = [row.destinations, row.redundancy, row.announcements, row.addresses, row.mtus].flat()
-  const entries = plain.map(([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const)
-  const flows = [...row.flows, ...row.kubernetes].map(
-    ([key, since, ...stored]) => [parseStoredKey(key), { ...parsePlace(stored), since }] as const,
-  )
-  const tables = row.tables.map(
-    ([key, size, ...origins]) => [parseStoredKey(key), { sources, origins, size }] as const,
-  )
-  const agentless = row.agentless.map(
-    ([key, attachment, ...origins]) => [parseStoredKey(key), { sources, origins, attachment }] as const,
-  )
-  const all = [...entries, ...tables, ...agentless, ...flows]
-  const isMalformed =
-    sources.has(undefined) ||
-    all.some(
-      ([key, expected]) =>
-        !key ||
-        (key.kind === 'table') !== 'size' in expected ||
-        (SEPARATE_LISTS[key.kind] === 'agentless') !== 'attachment' in expected,
-    )
-  return isMalformed ? undefined : (all as (readonly [DestinationKey, Expectation])[])
-}
-
-const formatEntry = ([key, { origins, address, size, attachment, since }]: readonly [
-  DestinationKey,
-  Expectation,
-]) => [
-  key.text,
-  ...[size ?? attachment ?? since].filter((detail) => detail !== undefined),
-  ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
-]
-
-/**
- * Lets the destinations of a row take twice the space of its sources. The names of 20,000 hosts take 0.8 MiB,
- * and would otherwise stand in 20 rows.
- */
-function countDestinationsPerRow(
-  sourceChars: number,
-  destinations: readonly (readonly [DestinationKey, Expectation])[],
-): number {
-  if (destinations.length <= MAX_DESTINATIONS_PER_ROW) return MAX_DESTINATIONS_PER_ROW
-  const entryChars = JSON.stringify(destinations.map(formatEntry)).length / destinations.length
-  const roomChars = Math.min(2 * sourceChars, LONG_ROW_CHARS - sourceChars)
-  // With whole steps, one more destination seldom moves the bounds of all rows.
-  const steps = Math.floor(roomChars / entryChars / MAX_DESTINATIONS_PER_ROW)
-  return MAX_DESTINATIONS_PER_ROW * Math.max(1, steps)
-}
-
-/** The nodes of a fabric mostly reach the same destinations, so 1,000 of them need about 50 rows. */
-function formatRows(expectations: Expectations): Map<string, string> {
-  const groups = new Map<string, [DestinationKey, Expectation][]>()
-  for (const [sources, entries] of Map.groupBy(expectations, ([, expectation]) => expectation.sources)) {
-    if (sources.size === 0) continue
-    const text = JSON.stringify([...sources].map(formatSource).sort())
-    groups.set(text, [...(groups.get(text) ?? []), ...entries])
-  }
-  const rows = new Map<string, string>()
-  for (const [sources, destinations] of groups) {
-    destinations.sort(([a], [b]) => (a.text < b.text ? -1 : 1))
-    const count = countDestinationsPerRow(sources.length, destinations)
-    for (let i = 0; i < destinations.length; i += count) {
-      const part: Record<string, unknown[]> = { destinations: [] }
-      for (const entry of destinations.slice(i, i + count)) {
-        const field = SEPARATE_LISTS[entry[0].kind] ?? 'destinations'
-        part[field] ??= []
-        part[field].push(formatEntry(entry))
-      }
-      rows.set(`${digest(sources)} ${i}`, `{"sources":${sources},${JSON.stringify(part).slice(1)}`)
-    }
-  }
-  return rows
 }

@@ -36,4 +36,6 @@ export interface BaselineEditReply {
   readonly accepted: readonly AcceptedLoss[]
   /** The size of the baseline after the edit. */
   readonly destinations: number
+  /** Set if an acceptance is undone, and what it had removed was not kept in full. */
+  readonly isIncomplete?: true
 }

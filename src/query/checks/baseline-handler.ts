@@ -10,6 +10,7 @@ import {
   type LossSelector,
   planAcceptance,
   planImmediateLearning,
+  planUndo,
 } from '../../checks/monitor/baseline-edits.ts'
 import { ospfLossTest } from '../../checks/ospf.ts'
 import { createTally, evaluatePairs } from '../../checks/reachability/forwarding-paths.ts'
@@ -22,6 +23,7 @@ import { type DestinationKey, getSourceHost } from '../../network/expectations/b
 import { selectReachabilityRows, takeCensus } from '../../network/expectations/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import type { BaselineEditReply } from '../../protocol/checks/baseline.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
@@ -211,12 +213,22 @@ export async function executeBaselineEdit(
   sources: QueryDataSources,
   at: number,
 ): Promise<SerializedQueryResult> {
+  const reply = await planCommand(args, sources, at)
+  return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
+}
+
+async function planCommand(
+  args: QueryParams['args'],
+  sources: QueryDataSources,
+  at: number,
+): Promise<BaselineEditReply> {
+  const undone = getStringArgument(args, 'undo')
+  if (undone !== undefined) return planUndo(await sources.store.baseline(), undone)
   const isChosen = await selectLosses(args, sources)
   const snapshot = await loadReachability(sources, at, { findsHosts: !isChosen })
-  const reply = isChosen
-    ? planAcceptance(snapshot, isChosen, [...ADJACENCY_TESTS, lostRedundancyTest])
-    : planImmediateLearning(snapshot)
-  return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
+  if (!isChosen) return planImmediateLearning(snapshot)
+  const otherTests = [...ADJACENCY_TESTS, lostRedundancyTest]
+  return planAcceptance(snapshot, isChosen, otherTests, getStringArgument(args, 'name'))
 }
 
 async function selectLosses(
