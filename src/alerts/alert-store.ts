@@ -17,6 +17,7 @@ import {
   OUTAGE_SERIES,
   type OutageState,
 } from '../protocol/outages/outage.ts'
+import { type Acceptance, acceptanceSetting } from '../settings/acceptances/schema.ts'
 import { alertSeveritySetting, flapHoldSetting } from '../settings/alerts/schema.ts'
 import { formatClusterField } from '../store/client/keys.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
@@ -25,6 +26,7 @@ import { parseStoredAlerts, readAlertingStatus } from '../store/read/alerts.ts'
 import type { ChangeLog } from '../store/read/log-reader.ts'
 import { readOutageState } from '../store/read/outages.ts'
 import { parseRestoreTime } from '../store/read/store-clock.ts'
+import { readNamedRecords } from '../store/settings/read.ts'
 import { readScalarSetting } from '../store/settings/scalar.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
@@ -141,6 +143,10 @@ export class AlertStore {
     const fields = ids.map((id) => formatClusterField(`${ACKNOWLEDGMENT_KEY_PREFIX}${id}`))
     const rows = await this.redis.hmget(this.keys.observed, ...fields)
     return new Map(rows.flatMap((text, i) => (text === null ? [] : [[ids[i]!, JSON.parse(text)] as const])))
+  }
+
+  readAcceptances(): Promise<Acceptance[]> {
+    return readNamedRecords({ redis: this.redis, keys: this.keys }, acceptanceSetting)
   }
 
   async readPolicy(): Promise<{ readonly isSeverityByImpact: boolean; readonly flapHoldMs?: number }> {

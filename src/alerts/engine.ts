@@ -155,6 +155,7 @@ export class AlertEngine {
     await events.poll(store, getTime())
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
+    const acceptances = await store.readAcceptances()
     const areNotificationsOn = await store.notifier.hasAlertNotifications()
     const policy = await store.readPolicy()
     for (const { alertId, condition } of saved.state.conditions.values())
@@ -180,7 +181,7 @@ export class AlertEngine {
       watermarks: this.watermarks,
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause('alert', id),
-      isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
+      acceptances,
       findSuspect: (id) => causes.getSuspect(id),
       // The cause decides whether a silence applies to the alert.
       isSearching: (id) => causes.isRunning(id) || (router.hasSilences && causes.isQueued(id)),

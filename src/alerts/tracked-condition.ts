@@ -32,6 +32,8 @@ export interface TrackedCondition {
   readonly repeats?: readonly string[]
   /** Set if an operator has accepted it. It outlives its alert, and raises no other until it has cleared. */
   readonly isAccepted?: true
+  /** The name of that acceptance. The remains of a decommissioned node have none. */
+  readonly acceptedBy?: string
 }
 
 /** Identifies a condition across all sources. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { addReturn, FaultMemory, markFlapping, type PastFault } from '../notifier/fault-memory.ts'
-import type { StoredAlert } from '../protocol/alerts/alert.ts'
+import type { AlertAcknowledgment, StoredAlert } from '../protocol/alerts/alert.ts'
 import { isMeasuredLoss } from '../protocol/alerts/diagnosis.ts'
 import { getResolveWaitMs, isFlapping } from '../protocol/alerts/resolution-wait.ts'
 import {
@@ -13,6 +13,8 @@ import {
   RETENTION_MS,
   STABLE_MS,
 } from '../protocol/alerts/timing.ts'
+import type { Acceptance } from '../settings/acceptances/schema.ts'
+import { applyAcceptances } from './accepted-conditions.ts'
 import { describeAlert, identifyFault, isPlannedWork, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import { isSeenByNeighbors } from './dead-nodes.ts'
@@ -44,7 +46,7 @@ export interface TrackerState {
 
 /** Everything that a step depends on, other than the conditions. */
 export interface StepInputs extends Omit<RowContext, 'cuts'> {
-  isAccepted(id: string): boolean
+  readonly acceptances: readonly Acceptance[]
   /** Returns true if the alert's probable cause is about to be known. */
   isSearching(id: string): boolean
   /** The nodes that were decommissioned since the last step. */
@@ -53,7 +55,10 @@ export interface StepInputs extends Omit<RowContext, 'cuts'> {
   readonly flapHoldMs?: number
 }
 
-type TrackerContext = StepInputs & RowContext
+interface TrackerContext extends StepInputs, RowContext {
+  /** Who has accepted each firing alert that closes in this step. */
+  readonly accepted: ReadonlyMap<string, AlertAcknowledgment>
+}
 
 /**
  * The state machine of the alerts. Conditions that no firing alert explains are grouped again in every step,
@@ -118,6 +123,7 @@ export class AlertTracker {
     const context = {
       ...inputs,
       cuts,
+      accepted: applyAcceptances(this.conditions, this.alerts, inputs.acceptances, now),
       isSeen: (node: string) => isSeenByNeighbors(node, this.conditions.list(), inputs),
     }
     this.markRepeats(paged, context)
@@ -198,7 +204,8 @@ export class AlertTracker {
       this.releaseLeftovers(members, hasSilenceEnded(id) ? 0 : LEFTOVER_MS, now),
     )
     const byPlacement = Map.groupBy(this.conditions.list(), (member) => this.isPlaced(member))
-    const placed = byPlacement.get(true) ?? []
+    // What a pattern has accepted is in no alert, and explains nothing.
+    const placed = (byPlacement.get(true) ?? []).filter(({ alertId }) => alertId !== '')
     const loose = byPlacement.get(false) ?? []
     if (loose.length + orphans.length === 0) return
     const explaining = placed.filter((member) => isOpen(member) || !hasSilenceEnded(member.alertId))
@@ -317,7 +324,7 @@ export class AlertTracker {
     const isOver =
       members.every(({ clearedAt = now }) => now - clearedAt >= STABLE_MS) &&
       now - alert.clearedAt! >= getResolveWaitMs(alert.recurrence)
-    const isAccepted = context.isAccepted(alert.id) || hasOnlyRemains(members, now)
+    const isAccepted = context.accepted.has(alert.id) || hasOnlyRemains(members, now)
     if (isOver || isAccepted) return this.resolve(alert, members, isAccepted, context)
     const clearedEffects = members.filter((member) => !isOpen(member) && !member.isOriginal)
     for (const member of clearedEffects.slice(0, -MAX_CLEARED_EFFECTS)) this.conditions.delete(member)
@@ -358,6 +365,7 @@ export class AlertTracker {
       state: 'resolved',
       resolvedAt: context.now,
       ...(isAccepted && { isAccepted }),
+      ...(context.accepted.has(id) && { acceptance: context.accepted.get(id)! }),
     })
   }
 

@@ -13,6 +13,7 @@ export const acknowledgmentEditSchema = z.object({
       user: z.string().max(200),
       time: z.int(),
       comment: z.exactOptional(commentSchema),
+      /** From a server of release 0.5.0. The store's migration makes it an acceptance. */
       isAcceptance: z.exactOptional(z.literal(true)),
     }),
   ),

@@ -31,6 +31,7 @@ export interface AlertMember {
   readonly alertId: string
   readonly clearedAt?: number
   readonly isAccepted?: true
+  readonly acceptedBy?: string
 }
 
 /** How often the fault of an alert has come back. */
@@ -103,6 +104,8 @@ export interface StoredAlert {
   readonly resolvedAt?: number
   /** Set if it was resolved because an operator accepted the state. */
   readonly isAccepted?: true
+  /** Who did. The alert of a decommissioned node closes without one. */
+  readonly acceptance?: AlertAcknowledgment
   readonly recurrence?: Recurrence
   /** Its severity when an operator acknowledged it. */
   readonly acknowledgedSeverity?: Severity
@@ -122,7 +125,7 @@ export interface AlertAcknowledgment {
   readonly user: string
   readonly time: number
   readonly comment?: string
-  /** Set if the operator accepts the present state, which resolves the alert. */
+  /** Set in an alert's `acceptance`. Releases up to 0.5.0 stored that in this row. */
   readonly isAcceptance?: true
 }
 
@@ -131,7 +134,8 @@ export interface Alert extends Omit<StoredAlert, 'state'> {
   readonly acknowledgment?: AlertAcknowledgment
 }
 
-export function withAcknowledgment(alert: StoredAlert, acknowledgment?: AlertAcknowledgment): Alert {
+export function withAcknowledgment(alert: StoredAlert, row?: AlertAcknowledgment): Alert {
+  const acknowledgment = alert.acceptance ?? row
   if (!acknowledgment) return alert
   return { ...alert, state: alert.state === 'firing' ? 'acknowledged' : alert.state, acknowledgment }
 }

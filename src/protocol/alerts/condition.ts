@@ -77,6 +77,8 @@ export interface AlertCondition {
   readonly alwaysNotify?: true
   /** The Loss ID of its finding, which other conditions may share. */
   readonly lossId?: string
+  /** For a check's failure: the name of the acceptance whose pattern covers it. */
+  readonly acceptedBy?: string
   /** Without it, the condition is grouped by its scope and location. */
   readonly diagnosis?: Diagnosis
   /** Set if the receivers get the event itself, as for a failed server. The alert is then only listed. */

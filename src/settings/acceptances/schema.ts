@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { alertIdSchema, commentSchema } from '../../protocol/alerts/acknowledgment.ts'
+import type { AlertAcknowledgment } from '../../protocol/alerts/alert.ts'
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
 
@@ -45,6 +46,8 @@ const boundFindingSchema = z.object({
   /** The ends, nodes and flows that lose traffic. */
   victims: z.exactOptional(z.array(z.string()).readonly()),
   pairs: z.exactOptional(z.int()),
+  /** For a fault of a host, such as a sensor's state: the reason without its numbers. */
+  reason: z.exactOptional(z.string()),
 })
 
 const acceptanceSchema = namedRecordSchema.extend({
@@ -79,3 +82,11 @@ export const acceptanceSetting: SettingStorage<Acceptance> = {
 }
 
 export const isAcceptanceActive = ({ until = Infinity }: Acceptance, now: number): boolean => now < until
+
+/** Returns what a closed alert shows of its acceptance. `by` ends with the server that took the command. */
+export const toAcknowledgment = ({ by, created, comment }: Acceptance): AlertAcknowledgment => ({
+  user: by.replace(/ on \S+$/, ''),
+  time: created,
+  ...(comment !== undefined && { comment }),
+  isAcceptance: true,
+})

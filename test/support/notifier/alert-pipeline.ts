@@ -18,6 +18,7 @@ import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
+import { buildAlertAcceptance } from '../acceptances.ts'
 import type { FakeNetwork } from '../query/fake-network.ts'
 import { agent, HOUR, healthy, NOW, polledDevice } from '../query/fake-reader.ts'
 import type { HistoryFixture } from '../query/history-fixture.ts'
@@ -36,7 +37,9 @@ export class AlertPipeline {
   readonly network: FakeNetwork
   readonly events = []
   readonly silenced = new Set<string>()
+  /** The IDs of the accepted alerts, and the other acceptances. */
   readonly accepted = new Set<string>()
+  acceptances = []
   /** The tables whose changes the agents report. */
   tables = TABLES
   /** Checks to run beside the usual ones, from the next `failOver` on. */
@@ -299,8 +302,11 @@ export class AlertPipeline {
       isSeverityByImpact: true,
       hasAgent: (hostname) => this.network.agents.has(hostname),
       watermarks,
-      isAcknowledged: (id) => this.accepted.has(id),
-      isAccepted: (id) => this.accepted.has(id),
+      isAcknowledged: () => false,
+      acceptances: [
+        ...this.acceptances,
+        ...[...this.accepted].map((id) => buildAlertAcceptance(id, this.tracker.getState().alerts.get(id))),
+      ],
       findCause: () => undefined,
       findSuspect: () => this.suspect,
       isSearching: () => false,

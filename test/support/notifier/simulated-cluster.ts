@@ -5,6 +5,7 @@ import { toAlertEvent, toCorrectionEvent } from '../../../src/protocol/events/al
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
+import { buildAlertAcceptance } from '../acceptances.ts'
 import { NOW } from '../query/fake-reader.ts'
 
 /** Returns what the agents would send to get from the rows of a store to those of a fake network. */
@@ -66,7 +67,7 @@ export async function simulateCluster(network) {
       )
       const { edit } = JSON.parse(body)
       if (edit) store.applyBaselineEdit(edit)
-      alertStore.readAcknowledged = async () => new Map([[id, { isAcceptance: true }]])
+      alertStore.acceptances.push(buildAlertAcceptance(id, alertStore.saved.state.alerts.get(id)))
       await server.wait(15_000)
     },
   }

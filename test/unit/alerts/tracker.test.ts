@@ -111,7 +111,7 @@ class Simulation {
         isAcknowledged: () => false,
         findCause: () => undefined,
         isSearching: () => false,
-        isAccepted: () => false,
+        acceptances: [],
         isSeverityByImpact: true,
         graph: new NetworkGraph(NO_WIRING),
         ...this.context,
