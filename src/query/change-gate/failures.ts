@@ -1,6 +1,7 @@
 import { type CheckFinding, isAdvisory, isCutShort } from '../../checks/engine/evaluate.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
+import { toCheckSubject } from '../../protocol/change-gate/declarations.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'
@@ -54,10 +55,8 @@ export async function addFailures(context: GateContext): Promise<void> {
 
 const toSection = (check: string) => (check === 'redundancy' ? 'redundancy' : 'failures')
 
-function toSubject(check: string, { hostname, about, reason }: CheckFinding, suffix = ''): FindingSubject {
-  // Without their column heads, a count and an ID would be a riddle.
-  const { pairs: _pairs, lossId: _lossId, ...item } = about
-  return { kind: `check-${check}`, hostname, what: Object.values(item).join(' '), detail: reason + suffix }
+function toSubject(check: string, finding: CheckFinding, suffix = ''): FindingSubject {
+  return { ...toCheckSubject(check, finding), detail: finding.reason + suffix }
 }
 
 /** One model serves both times. A second would double the time and the memory in a large network. */

@@ -1,19 +1,13 @@
 import { parsePrefix } from '../../base/text/net/ip.ts'
-import { bindNodeMatcher, type LabeledNode } from '../../base/text/net/node-selector.ts'
-import { compileGlob } from '../../base/text/parse/glob.ts'
+import type { LabeledNode, LabelLookup } from '../../base/text/net/node-selector.ts'
 import type { PlannedChange } from '../../protocol/change-gate/change.ts'
-import { ANY_TABLE, parseFindingPattern } from '../../protocol/change-gate/patterns.ts'
-import { queryableTableTitles } from '../../tables/index.ts'
+import {
+  compileDeclaration,
+  compileNodeList,
+  type Declaration,
+  type HostMatcher,
+} from '../../protocol/change-gate/declarations.ts'
 import type { FindingSubject } from './report-builder.ts'
-
-export type HostMatcher = (hostname: string) => boolean
-
-interface Declaration {
-  readonly text: string
-  /** Absent if it names no nodes. */
-  readonly matchesHost: HostMatcher | undefined
-  matchesObject(subject: FindingSubject): boolean
-}
 
 export const NAMED_NODE_NOTE = 'node of this change'
 export const PREEXISTING_NOTE = 'since before the change'
@@ -29,21 +23,22 @@ export class ChangeScope {
 
   constructor(change: PlannedChange, nodes: readonly LabeledNode[]) {
     this.change = change
-    const isListed = change.nodes === undefined ? () => false : bindNodeList(change.nodes, nodes)
+    const labels = toLabelLookup(nodes)
+    const isListed = change.nodes === undefined ? () => false : compileNodeList(change.nodes, labels)
     // An address or a prefix at the end of a lost path is behind a node, so no wildcard names it.
     const isNode = (name: string) => !parsePrefix(name) || nodes.some(({ hostname }) => hostname === name)
     this.isNamed = (name) => isListed(name) && isNode(name)
-    this.ignored = change.ignore.map((text) => compileDeclaration(text, nodes))
-    this.declarations = [...change.expect.map((text) => compileDeclaration(text, nodes)), ...this.ignored]
+    this.ignored = change.ignore.map((text) => compileDeclaration(text, labels))
+    this.declarations = [...change.expect.map((text) => compileDeclaration(text, labels)), ...this.ignored]
   }
 
   isIgnored(subject: FindingSubject): boolean {
-    return this.ignored.some((declaration) => matches(declaration, subject))
+    return this.ignored.some((declaration) => declaration.matches(subject))
   }
 
   /** Returns why a finding on one node is expected, if it is. */
   findExcuse(subject: FindingSubject): string | undefined {
-    const found = this.declarations.filter((declaration) => matches(declaration, subject))
+    const found = this.declarations.filter((declaration) => declaration.matches(subject))
     for (const { text } of found) this.matched.add(text)
     return found.length > 0 ? DECLARED_NOTE : undefined
   }
@@ -66,27 +61,8 @@ export class ChangeScope {
   }
 }
 
-const matches = ({ matchesHost, matchesObject }: Declaration, subject: FindingSubject) =>
-  matchesObject(subject) && matchesHost?.(subject.hostname) !== false
-
-function bindNodeList(list: string, nodes: readonly LabeledNode[]): HostMatcher {
-  const matchers = list.split(',').map((pattern) => bindNodeMatcher(pattern, nodes))
-  return (hostname) => matchers.some((matchesHost) => matchesHost(hostname))
-}
-
-/** Puts one space around each word, as in `swp51(spine01)`. A colon within an address stays. */
-const toWords = (text: string) => ` ${text} `.replace(/(?:[ (),]|: )+/g, ' ')
-
-function compileDeclaration(text: string, nodes: readonly LabeledNode[]): Declaration {
-  const pattern = parseFindingPattern(text)
-  const kinds = pattern.kind === ANY_TABLE ? queryableTableTitles : [pattern.kind]
-  // Whole words, so that swp1 does not match swp10.
-  const matchesWords = pattern.what === undefined ? undefined : compileGlob(`*${toWords(pattern.what)}*`)
-  return {
-    text,
-    matchesHost: pattern.nodes === undefined ? undefined : bindNodeList(pattern.nodes, nodes),
-    matchesObject: ({ kind, what, detail }) =>
-      kinds.includes(kind) &&
-      matchesWords?.(toWords(kind === 'config' ? `${what} ${detail}` : what)) !== false,
-  }
+/** A node that is listed twice, as at the start and at the end of a change, has the labels of both. */
+export function toLabelLookup(nodes: readonly LabeledNode[]): LabelLookup {
+  const byName = Map.groupBy(nodes, ({ hostname }) => hostname)
+  return { getLabels: (name) => Object.assign({}, ...(byName.get(name) ?? []).map(({ labels }) => labels)) }
 }

@@ -2,6 +2,7 @@ import { truncatePrintable } from '../../base/text/format/table.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { formatCell } from '../../tables/core/columns.ts'
+import { identifyRow, joinValues, nameRow, withLabel } from '../../tables/core/row-names.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { listForwardingDetails } from '../../tables/l3/forwarding.ts'
 import { formatFieldChanges, humanizeFieldName } from './field-diff.ts'
@@ -11,45 +12,13 @@ const MAX_ROW_TEXT_LENGTH = 80
 const MAX_LINE_LENGTH = 200
 export const TEXT_ACTIONS = { added: 'added', removed: 'removed' }
 
-/** By table name, for keys whose bare values would be a riddle. */
-const ROW_NAMES: Readonly<Record<string, (row: Row) => string>> = {
-  rule: (row) => `${row.packets} ${row.action} (IPv${row.version}, priority ${row.priority ?? 0})`,
-  filter: (row) =>
-    joinValues([row.kind, row.name, withLabel('on', row.interface), row.hook && `(${row.hook})`], ' '),
-  mac: (row) =>
-    joinValues([row.macAddress, row.vlan && `VLAN ${row.vlan}`, withLabel('in', row.bridge)], ' '),
-  vxlan: (row) => `${row.interface} (VNI ${row.vni})`,
-  lldp: (row) => `${row.interface} to ${row.peerHostname} ${row.peerInterface}`,
-  bfd: (row) =>
-    joinValues(
-      [
-        row.peer,
-        withLabel('on', row.interface),
-        withLabel('from', row.localAddress),
-        row.vrf !== 'default' && withLabel('VRF', row.vrf),
-        row.multihop && '(multihop)',
-      ],
-      ' ',
-    ),
-  vrrp: (row) => `${row.interface} VRID ${row.vrid} (${joinValues([row.family, row.daemon])})`,
-}
-
 /** Returns the display name of the object that a row describes. */
-export function formatRowName(change: ParsedChange): string {
-  const { table, before, after } = change
-  return Object.hasOwn(ROW_NAMES, table.name)
-    ? ROW_NAMES[table.name]!((after ?? before)!.row)
-    : formatRowId(change)
-}
+export const formatRowName = ({ table, before, after }: ParsedChange): string =>
+  nameRow(table, (after ?? before)!.row)
 
 /** Returns the name by which scripts know the object. */
-export function formatRowId({ table, before, after }: ParsedChange): string {
-  const { row } = (after ?? before)!
-  if (table.name === 'config') return joinValues([row.source, row.section], ': ')
-  if (table.displayName) return table.displayName(row)
-  const keyValues = table.keys.map((field) => formatCell(row[field]))
-  return keyValues.filter((value) => value !== '' && value !== 'default').join(' ')
-}
+export const formatRowId = ({ table, before, after }: ParsedChange): string =>
+  identifyRow(table, (after ?? before)!.row)
 
 /** Describes a change to any table in one self-contained line. */
 export function summarizeChange({ table, before, after }: ParsedChange, actions = TEXT_ACTIONS): string {
@@ -78,13 +47,6 @@ function withIsoTimes({ formats = {} }: Table, row: Row): Row {
   })
   return { ...row, ...Object.fromEntries(times) }
 }
-
-type OptionalValue = Row[string] | undefined
-
-const joinValues = (values: readonly OptionalValue[], separator = ', ') =>
-  values.filter(Boolean).map(formatCell).filter(Boolean).join(separator)
-const withLabel = (label: string, value: OptionalValue) =>
-  formatCell(value) && `${label} ${formatCell(value)}`
 
 /** By table name, for rows whose bare values would not say what matters. */
 const ROW_SUMMARIES: Readonly<Record<string, (row: Row) => string>> = {
