@@ -1,5 +1,6 @@
 import { isKubeServiceName } from '../../base/text/net/hostname.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../base/text/net/ip.ts'
+import { searchForward, searchReturn, type TraceRequest } from '../../network/evaluate/trace-search.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
@@ -13,7 +14,7 @@ import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../ta
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
 import { addProbeEvidence } from './probe-evidence.ts'
-import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
+import { runSearch, type TraceResult } from './trace.ts'
 
 export type Verdict = TracePath['end']['verdict']
 export const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
@@ -39,9 +40,9 @@ export function createTracer(params: QueryParams, wantsReply = isAnyDelivered) {
   const target = getStringArgument(params.args, 'target')
   return async (network: ForwardingView): Promise<TraceResult[]> => {
     const resolved = target === undefined ? request : resolveTarget(network, request, params.args)
-    const forward = isResult(resolved) ? resolved : await traceForward(network, resolved)
+    const forward = isResult(resolved) ? resolved : await runSearch(searchForward(network, resolved))
     const isBidirectional = forward !== resolved && wantsReply(forward)
-    const directions = isBidirectional ? [forward, await traceReturn(network, forward)] : [forward]
+    const directions = isBidirectional ? [forward, await runSearch(searchReturn(network, forward))] : [forward]
     return directions.map((result) => filterByHost(addProbeEvidence(network, result)))
   }
 }

@@ -36,8 +36,8 @@ describe('single responsibility', () => {
 
   it('only the evaluator and the trace follow a packet path by path', () => {
     expect(listMatching(/^src\/(?!network\/(forwarding|graph)\/)/, /new L3Forwarder/).sort()).toEqual([
+      'src/network/evaluate/trace-search.ts',
       'src/network/evaluate/trace-steps.ts',
-      'src/query/trace/trace.ts',
     ])
   })
 
