@@ -6,12 +6,13 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../base/config/yaml-validation.ts'
-import { normalizeHostname } from '../../base/text/net/hostname.ts'
+import { isKubeServiceName, normalizeHostname } from '../../base/text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../base/text/net/node-selector.ts'
-import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../base/text/net/typed-address.ts'
+import { clearHostBits, explainInvalidIp, parseTypedIp, parseTypedMac } from '../../base/text/net/typed-address.ts'
 import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { findProbeProblem } from '../../settings/intent/probed-rules.ts'
 import {
+  findKubeTarget,
   INTENT_PROTOCOLS,
   INTENT_RULE_KINDS,
   type IntentRule,
@@ -30,6 +31,8 @@ const MAX_PORTS = 64
 const MAX_QUOTED_CHARS = 60
 /** Such as `5,432`. It leaves out the usual lists, which begin with SSH, DNS or HTTP. */
 const GROUPED_DIGITS_PATTERN = /^(?!22,|53,|80,)\d{1,2},\d{3}$/
+/** A MAC address in these forms is also a plausible hostname, such as that of a container. */
+const HEX_HOSTNAME_PATTERN = /^[\da-f]{6}-?[\da-f]{6}$/i
 const EXAMPLE_RULE = '`web-to-db: {from: role=web, reach: role=db}`'
 const NAME_RULE = 'a rule name must be 1 to 64 letters, digits, dots, dashes or underscores'
 
@@ -90,7 +93,20 @@ function parseAddress(text: string): ParsedItem {
   }
 }
 
+const isMacOnly = (text: string): boolean =>
+  parseTypedMac(text) !== undefined && !HEX_HOSTNAME_PATTERN.test(text)
+
+/** Takes what only `reach` can name. */
+function parseTarget(text: string): ParsedItem {
+  if (isMacOnly(text)) return { item: parseTypedMac(text)! }
+  return isKubeServiceName(text.toLowerCase()) ? { item: text.toLowerCase() } : parseEndpoint(text)
+}
+
 function parseEndpoint(text: string): ParsedItem {
+  if (isMacOnly(text))
+    return { problem: `${quote(text)} is a MAC address, which only \`reach\` takes. Write a node or an IP address` }
+  if (isKubeServiceName(text))
+    return { problem: `${quote(text)} is a Kubernetes service, which only \`reach\` takes. Write the prefix of its pods` }
   if (isLabelSelector(text)) {
     const problem = findSelectorProblem(text)
     return problem ? { problem } : { item: text }
@@ -116,7 +132,7 @@ function parsePort(written: string): ParsedItem {
 /** Also accepts a list without brackets, except of label selectors, where it could mean "all" or "any". */
 function parseItems(written: string, parseItem: (text: string) => ParsedItem): ParsedItem[] {
   const text = written.trim()
-  const words = parseTypedIp(text) ? [text] : text.split(/[\s,;]+/).filter((word) => word !== '')
+  const words = parseTypedIp(text) || parseTypedMac(text) ? [text] : text.split(/[\s,;]+/).filter((word) => word !== '')
   if (words.length <= 1) return [parseItem(words[0] ?? '')]
   if (!words.some(isLabelSelector)) return words.map(parseItem)
   const advice = 'write role=leaf+site=ams for nodes with both labels, or [role=leaf, site=ams] for either'
@@ -147,6 +163,9 @@ function createListSchema(key: string, expected: string, parseItem: (text: strin
 const createEndpointsSchema = (key: string) =>
   createListSchema(key, 'a hostname, a glob, a label selector, an address or a prefix', parseEndpoint)
 
+const TARGET_FORMS =
+  'a hostname, a glob, a label selector, an address, a prefix, a MAC address or a Kubernetes service'
+const VLAN_RULE = '`vlan` must be one number from 1 to 4096'
 const PROTOCOL_RULE = '`protocol` must be tcp, udp or icmp'
 const VRF_RULE = '`vrf` must be the name of one VRF'
 
@@ -154,9 +173,10 @@ export const intentRuleSchema = strictMappingSchema(
   z,
   {
     from: createEndpointsSchema('from').optional(),
-    reach: createEndpointsSchema('reach').optional(),
+    reach: createListSchema('reach', TARGET_FORMS, parseTarget).optional(),
     never: createEndpointsSchema('never').optional(),
     anycast: createListSchema('anycast', 'an address or a prefix', parseAddress).optional(),
+    vlan: z.int(VLAN_RULE).min(1, VLAN_RULE).max(4096, VLAN_RULE).optional(),
     vrf: z
       .string(VRF_RULE)
       .trim()
@@ -182,11 +202,15 @@ export const intentRuleSchema = strictMappingSchema(
   if (second) return reject(`a rule cannot have both \`${kind}\` and \`${second}\`: write two rules`, second)
   if (kind === 'anycast' && rule.from) return reject('an `anycast` rule has no `from`: remove it', 'from')
   if (kind !== 'anycast' && !rule.from) return reject("the rule needs `from`; for all nodes, write from: '*'")
-  const { vrf, port: ports, protocol = ports && 'tcp', probe } = rule
+  const { vlan, vrf, port: ports, protocol = ports && 'tcp', probe } = rule
+  const items = rule[kind]!
+  const targetProblem = findTargetProblem(kind, items, vlan)
+  if (targetProblem) return reject(targetProblem, kind)
   const parsed = {
     kind,
     sources: rule.from ?? [],
-    targets: rule[kind]!,
+    targets: vlan ? [...new Set(items.map((item) => parseTypedMac(item)!))] : items,
+    ...(vlan && { vlan }),
     ...(vrf && { vrf }),
     ...(protocol && { protocol }),
     ...(ports && { ports }),
@@ -198,8 +222,28 @@ export const intentRuleSchema = strictMappingSchema(
   return probeProblem ? reject(`${probeProblem}: remove \`probe\`, or change the rule`, 'probe') : parsed
 })
 
-function findPacketProblem({ kind, protocol, ports }: Omit<IntentRule, 'name'>): string | undefined {
+function findTargetProblem(
+  kind: IntentRule['kind'],
+  targets: readonly string[],
+  vlan: number | undefined,
+): string | undefined {
+  if (vlan !== undefined) {
+    if (kind !== 'reach') return 'only a `reach` rule has a `vlan`: remove it'
+    const other = targets.find((item) => !parseTypedMac(item))
+    return other && `${quote(other)} is not a MAC address. Remove \`vlan\`, or write a rule of its own for it`
+  }
+  const mac = targets.find(isMacOnly)
+  if (mac) return `${quote(mac)} is a MAC address, so the rule needs its VLAN, as in \`vlan: 10\``
+  const service = targets.length > 1 ? findKubeTarget({ targets }) : undefined
+  return service && `${quote(service)} is a Kubernetes service, which has its own port: write a rule for it alone`
+}
+
+function findPacketProblem(rule: Omit<IntentRule, 'name'>): string | undefined {
+  const { kind, vlan, protocol, ports } = rule
+  if (findKubeTarget(rule))
+    return protocol && 'the name of a service selects its protocol and port: remove this key'
   if (!protocol) return undefined
+  if (vlan) return 'a rule for a MAC address has no protocol or port: remove it'
   if (kind === 'anycast') return 'an `anycast` rule has no protocol or port: remove it'
   if (protocol === 'icmp') return ports && 'ICMP has no ports: remove `port`, or write `protocol: tcp`'
   if (ports && ports.length > MAX_PORTS)

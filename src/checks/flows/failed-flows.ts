@@ -9,7 +9,8 @@ import type { PairList } from '../engine/types.ts'
 import type { FailedFlow } from '../reachability/failed-pairs.ts'
 
 /** Returns the packet of a problem as the arguments of a trace; nothing for a ping. */
-export function toExamplePacket({ protocol, ports }: IntentRule, problem?: RuleProblem): ExamplePacket {
+export function toExamplePacket({ vlan, protocol, ports }: IntentRule, problem?: RuleProblem): ExamplePacket {
+  if (vlan !== undefined) return { vlan: String(vlan) }
   if (!protocol || protocol === 'icmp') return {}
   const port = typeof problem?.port === 'number' ? problem.port : ports && parsePortRange(ports[0]!)[0]
   return { protocol, ...(port && { port: String(port) }) }

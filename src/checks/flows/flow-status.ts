@@ -1,9 +1,11 @@
 import { formatPort } from '../../network/cabling/ports.ts'
+import { searchForward } from '../../network/evaluate/trace-search.ts'
 import { traceSteps } from '../../network/evaluate/trace-steps.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { selectSourcePort } from '../../network/expectations/intent/rule-packets.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
-import type { RuleProblem, RuleSource } from '../../network/expectations/intent/rule-parts.ts'
+import type { RuleProblem, RuleSource, RuleTrace } from '../../network/expectations/intent/rule-parts.ts'
+import { finishSearch } from '../../network/expectations/intent/trace-evaluator.ts'
 import { isListening } from '../../network/expectations/socket-usage.ts'
 import { warnOfUnread } from '../../network/forwarding/bypasses.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
@@ -49,6 +51,10 @@ const findWorst = ({ problems }: EvaluatedRule): RuleProblem | undefined =>
 export function describeFlow(snapshot: NetworkState, evaluated: ProbedRule): FlowStatus {
   const { rule, sources, destinations } = evaluated
   const problem = findWorst(evaluated)
+  const isExample = ({ source, destination }: RuleTrace) =>
+    !problem || (source === problem.example.source && destination === problem.example.destination)
+  const trace = evaluated.traces?.find(isExample)
+  if (trace) return describeTrace(snapshot, evaluated, trace)
   const destination = problem?.example.destination ?? destinations[0]
   const isSender = (one: RuleSource) =>
     one.version === destination?.version && getEndpointName(one) !== getOwnName(destination)
@@ -76,6 +82,17 @@ export function describeFlow(snapshot: NetworkState, evaluated: ProbedRule): Flo
       vrf: source.vrf,
       ...packet,
     },
+  }
+}
+
+function describeTrace(snapshot: NetworkState, evaluated: ProbedRule, trace: RuleTrace): FlowStatus {
+  const { source, destination, request } = trace
+  const [path] = finishSearch(searchForward(findPaths(snapshot).network, request)).paths
+  const packet = toExamplePacket(evaluated.rule, findWorst(evaluated))
+  return {
+    ...classifyFlow(snapshot, evaluated, path),
+    path: listDistinct([getEndpointName(source), ...(path?.hops ?? []).map(({ hostname }) => hostname)]),
+    examplePath: { from: request.from, to: destination.ip, vrf: source.vrf, ...packet },
   }
 }
 

@@ -3,6 +3,7 @@ import { parsePrefix } from '../../base/text/net/ip.ts'
 import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
+import { listEndpoints } from '../../network/expectations/intent/trace-evaluator.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
@@ -87,12 +88,22 @@ export async function selectIntentRows(
   const routed = await selectReachabilityRows(small, selector, needs)
   const planner = new RulePlanner(routed, viewLoadedNetwork(routed))
   const ips = new Set<string>()
+  const macs = new Set<string>()
   for (const rule of rules) {
-    const { sources, destinations, entrances } = planner.plan(rule)
+    const { sources, destinations, entrances, traces = [] } = planner.plan(rule)
     const translated = entrances.map(({ destination }) => destination)
     for (const { ip } of [...sources, ...destinations, ...entrances, ...translated]) ips.add(ip)
+    for (const { source, destination } of traces) {
+      if (rule.vlan === undefined)
+        for (const ip of [destination.ip, ...listEndpoints(routed, destination.target)]) ips.add(ip)
+      else {
+        macs.add(destination.ip)
+        // Replies and locked ports depend on where the bridges have learned the sender.
+        for (const { row } of routed.rows(linkTable, source.hostname) ?? []) macs.add(String(row.macAddress))
+      }
+    }
   }
-  return selectReachabilityRows(routed, selector, { ...needs, ips: [...ips] })
+  return selectReachabilityRows(routed, selector, { ...needs, ips: [...ips], macs: [...macs] })
 }
 
 /** @param snapshot has the rows of `selectIntentRows` */
@@ -221,7 +232,7 @@ function toRuleFinding(
     example: `${getEndpointName(source)} to ${destination.ip}${formatVrfSuffix(source.vrf)}`,
     rule: name,
   }
-  const claim = `${getEndpointName(source)} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}`
+  const claim = `${getEndpointName(source)} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}${rule.vlan === undefined ? '' : ` in VLAN ${rule.vlan}`}`
   const isAdvisory =
     rule.kind === 'never'
       ? problems.every((one) => isPartlySeen(rule, one))
@@ -266,7 +277,7 @@ function toRulePart(plan: EvaluatedRule, problem: RuleProblem, snapshot: Network
     problem.listDestinations().flatMap(({ owner, host }) => owner?.hostname ?? host?.name ?? []),
   )
   const from = listDistinct(problem.listSources().map(getEndpointName))
-  const loss = { from, to, ...(to.length === 0 && { prefix: target }) }
+  const loss = plan.traces ? { from, to: [target] } : { from, to, ...(to.length === 0 && { prefix: target }) }
   if (problem.verdict === 'unknown') {
     const doubt = rule.kind === 'reach' ? { from, to: to.length > 0 ? to : [target] } : undefined
     return { ...part, ...toUnverifiedPart(rule.name, part.finding.reason, doubt) }

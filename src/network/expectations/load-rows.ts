@@ -33,6 +33,8 @@ const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.tes
 interface FurtherDestinations {
   /** Addresses that will be solved. */
   readonly ips?: readonly string[]
+  /** MAC addresses whose frames will be traced. */
+  readonly macs?: readonly string[]
   /** Prefixes whose covering routes are needed. */
   readonly prefixes?: readonly string[]
   /** Prefixes within which every route is needed. */
@@ -85,7 +87,7 @@ const selections = new IdentityCache<NetworkState, NetworkState>()
 async function loadSelection(
   withoutBaseline: NetworkState,
   { loadRows, readBaseline }: RowSelector,
-  { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
+  { ips: extraIps = [], macs: extraMacs = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
 ): Promise<NetworkState> {
   const { hostnames } = withoutBaseline
   const withServices = await loadRows(withoutBaseline, kubeServiceTable, hostnames, ALL_ROWS)
@@ -150,7 +152,7 @@ async function loadSelection(
       gateways.filter((one) => ports.some(({ hostname }) => hostname !== one.hostname)),
     )
     .flatMap((gateway) => listGatewayMacs(network, gateway))
-  const further = new Set([...routerMacs, ...gatewayMacs, ...remembered.map(({ mac }) => mac!)])
+  const further = new Set([...routerMacs, ...gatewayMacs, ...extraMacs, ...remembered.map(({ mac }) => mac!)])
   const macs = further.size > 0 ? bridged.union(further) : bridged
   const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
   if (macs.size === 0) return resolved

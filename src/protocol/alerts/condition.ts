@@ -28,6 +28,8 @@ export interface ExamplePath extends ExamplePacket {
 export interface ExamplePacket {
   readonly protocol?: 'tcp' | 'udp'
   readonly port?: string
+  /** Set if the destination is a MAC address. */
+  readonly vlan?: string
 }
 
 /** What a check's condition is about. */

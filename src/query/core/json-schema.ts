@@ -45,5 +45,5 @@ export const labelsSchema: JsonSchema = { type: 'object', additionalProperties: 
 export const orNull = (schema: JsonSchema): JsonSchema => ({ ...schema, type: [schema.type, 'null'] })
 /** The arguments of a trace. A ping has no protocol and port. */
 export const examplePathSchema = createObjectSchema(
-  Object.fromEntries(['from', 'to', 'vrf', 'protocol', 'port'].map((key) => [key, stringSchema])),
+  Object.fromEntries(['from', 'to', 'vrf', 'protocol', 'port', 'vlan'].map((key) => [key, stringSchema])),
 )

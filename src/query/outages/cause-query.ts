@@ -46,9 +46,10 @@ async function replayDrops(
   range: AvailableHistoryRange,
 ): Promise<PathInterval[]> {
   if (!examplePath) return []
-  const { from: source, to: ip, vrf, protocol, port } = examplePath
+  const { from: source, to, vlan, vrf, protocol, port } = examplePath
+  const destination = vlan ? { mac: to, '1-4096': vlan } : { ip: to }
   const packet = { vrf, ...(protocol && { 'ip-protocol': protocol }), ...(port && { 'dst-port': port }) }
-  const trace = createTracer({ args: { source, ip, ...packet } })
+  const trace = createTracer({ args: { source, ...destination, ...packet } })
   const marginMs = (start.uncertaintyMs ?? 0) + SKEW_MS
   const wanted = {
     from: Math.max(range.from, Math.round(start.time - marginMs)),

@@ -273,10 +273,11 @@ function listCommands({ start, end, examplePath: path, alertId }: OutageJson): s
   const options = (['vrf', 'protocol', 'port'] as const).map((key) =>
     path?.[key] && path[key] !== 'default' ? ` ${key} ${path[key]}` : '',
   )
+  const vlan = path?.vlan ? ` vlan ${path.vlan}` : ''
   // A device chooses the name of a VRF, which may be unsafe in a shell.
   const isSafe = path && Object.values(path).every((word) => /^[\w:][\w.:-]*$/.test(word))
   return [
-    ...(isSafe ? [`netq trace ${path.to} from ${path.from}${options.join('')} ${range}`] : []),
+    ...(isSafe ? [`netq trace ${path.to}${vlan} from ${path.from}${options.join('')} ${range}`] : []),
     `netq show changes ${range}`,
     ...(alertId === null ? [] : [`netq show alerts ${alertId} ${range}`]),
   ]

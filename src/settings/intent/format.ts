@@ -6,9 +6,9 @@ export function formatIntentFile(rules: readonly IntentRule[]): Promise<string> 
   return formatYaml({ rules: Object.fromEntries(rules.map((rule) => [rule.name, toWrittenRule(rule)])) })
 }
 
-function toWrittenRule({ kind, sources, targets, vrf, protocol, ports = [], probe }: IntentRule): object {
+function toWrittenRule({ kind, sources, targets, vlan, vrf, protocol, ports = [], probe }: IntentRule): object {
   const port = toValueOrList(ports.map((range) => (range.includes('-') ? range : Number(range))))
-  return { from: toValueOrList(sources), [kind]: toValueOrList(targets), vrf, protocol, port, probe }
+  return { from: toValueOrList(sources), [kind]: toValueOrList(targets), vlan, vrf, protocol, port, probe }
 }
 
 /** An empty list becomes undefined, for which no key is written. */

@@ -1,5 +1,7 @@
 /** What operators declare about their network. admin/uploads/intent-file.ts reads their file. */
 
+import { isKubeServiceName } from '../../base/text/net/hostname.ts'
+
 export const INTENT_RULE_KINDS = ['reach', 'never', 'anycast'] as const
 export const INTENT_PROTOCOLS = ['tcp', 'udp', 'icmp'] as const
 export const FLOW_ORIGINS = ['intent', 'trace', 'learned', 'kubernetes'] as const
@@ -9,8 +11,13 @@ export interface IntentRule {
   readonly kind: (typeof INTENT_RULE_KINDS)[number]
   /** Hostname globs, label selectors, and canonical addresses and prefixes. Empty for `anycast`. */
   readonly sources: readonly string[]
-  /** Like `sources`. For `anycast`, only addresses and prefixes. */
+  /**
+   * Like `sources`. For `anycast`, only addresses and prefixes. For `reach`, also MAC addresses, or one
+   * Kubernetes service.
+   */
   readonly targets: readonly string[]
+  /** Set if the targets are MAC addresses. */
+  readonly vlan?: number
   readonly vrf?: string
   /** Without one, `reach` means a ping, and `never` every packet. */
   readonly protocol?: (typeof INTENT_PROTOCOLS)[number]
@@ -40,8 +47,15 @@ export function parsePortRange(text: string): [first: number, last: number] {
 export const includesPort = (ports: readonly string[], port: number): boolean =>
   ports.map(parsePortRange).some(([first, last]) => port >= first && port <= last)
 
-/** For example `tcp/80,443`. */
-export function formatService({ kind, protocol, ports }: IntentRule): string {
+/** Returns the Kubernetes service that a rule names, if any. */
+export const findKubeTarget = ({ targets }: Pick<IntentRule, 'targets'>): string | undefined =>
+  targets.find(isKubeServiceName)
+
+/** For example `tcp/80,443`, or `vlan/10` for frames. */
+export function formatService({ kind, targets, vlan, protocol, ports }: IntentRule): string {
+  if (vlan !== undefined) return `vlan/${vlan}`
+  // Only the nodes know the protocol of a service.
+  if (!protocol && findKubeTarget({ targets })) return 'kubernetes'
   return `${protocol ?? (kind === 'never' ? 'any' : 'icmp')}${ports ? `/${ports.join()}` : ''}`
 }
 

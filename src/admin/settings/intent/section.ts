@@ -24,12 +24,13 @@ const toFields = ({
   kind,
   sources,
   targets,
+  vlan,
   vrf,
   protocol,
   ports,
   probe,
 }: Omit<IntentRule, 'name'>): Fields =>
-  omitEmpty({ from: toItems(sources), [kind]: toItems(targets), vrf, protocol, port: toItems(ports), probe })
+  omitEmpty({ from: toItems(sources), [kind]: toItems(targets), vlan, vrf, protocol, port: toItems(ports), probe })
 
 const readRules = (hash: StoredHash) => JSON.parse(hash.rules ?? '[]') as IntentRule[]
 

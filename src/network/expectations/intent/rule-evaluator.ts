@@ -25,6 +25,7 @@ import { doubtWiderSubnet, type PairResult, RulePairs, type RuleResult, toPairRe
 import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import { SenderIndex } from './rule-senders.ts'
+import { TraceEvaluator } from './trace-evaluator.ts'
 import { isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
 
 export type EvaluatedRule = RulePlan & Readonly<RuleResult>
@@ -56,6 +57,7 @@ export class RuleEvaluator {
   private readonly lag: LagDetector
   private readonly senders: SenderIndex
   private readonly packets: PacketSampler
+  private readonly traces: TraceEvaluator
   private readonly hasFilters: boolean
   private readonly mayBypass: boolean
   private readonly mayBalance: boolean
@@ -68,6 +70,7 @@ export class RuleEvaluator {
     this.lag = paths.network.createLagDetector(snapshot)
     this.senders = new SenderIndex(paths, plans)
     this.packets = new PacketSampler(snapshot, paths)
+    this.traces = new TraceEvaluator(snapshot, paths.network, this.lag, this.deadline)
     this.hasFilters =
       snapshot.polledHostnames.length > 0 ||
       snapshot.hostnames.some((hostname) => explainUnseenRules(snapshot, hostname)) ||
@@ -85,6 +88,7 @@ export class RuleEvaluator {
 
   /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
   evaluate(plan: RulePlan): EvaluatedRule {
+    if (plan.traces) return { ...plan, ...this.traces.evaluate(plan) }
     const passes = getPasses(this.context.graphs)
     const key = plan.learned ?? plan.rule
     const ends = [...plan.sources, ...plan.destinations.map(({ owner }) => owner)]

@@ -1,4 +1,5 @@
 import type { IpPrefix } from '../../../base/text/net/ip.ts'
+import type { TraceRequest } from '../../evaluate/trace-search.ts'
 import type { Port } from '../../filtering/rule.ts'
 import type { PathStop } from '../../forwarding/path.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
@@ -17,6 +18,7 @@ export interface RuleSource extends FlowEndpoint {
 export interface RuleDestination {
   /** The item of the rule, or the hostname that it matched. */
   readonly target: string
+  /** A MAC address if the rule has a VLAN. No `RulePlan` lists such a destination among its own. */
   readonly ip: string
   readonly version: 4 | 6
   /** Set if the target is a node. */
@@ -39,6 +41,21 @@ export interface RuleDestination {
     /** The endpoints that most nodes have, if some have others. */
     readonly agreedEndpoints: readonly string[] | undefined
   }
+}
+
+/** Why a part of a rule cannot be evaluated. */
+export interface RuleGap {
+  readonly reason: string
+  /** The item of the rule, or the hostname that it matched. */
+  readonly item: string
+  readonly isLimit?: true
+}
+
+/** A pair that is followed path by path, as `netq trace` does. */
+export interface RuleTrace {
+  readonly source: RuleSource
+  readonly destination: RuleDestination
+  readonly request: TraceRequest
 }
 
 /** Pairs of a rule that fail, or cannot be evaluated, for one reason. */

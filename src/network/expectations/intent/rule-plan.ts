@@ -7,6 +7,7 @@ import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { findExitRoute, listExitsTo } from '../../forwarding/gaps.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
 import { listSourceAddresses } from '../../forwarding/source-address.ts'
+import { resolveTraceSource } from '../../forwarding/start-points.ts'
 import { selectTargetAddress } from '../../forwarding/target-host.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
@@ -17,20 +18,15 @@ import { RouteHoldings } from '../route-holdings.ts'
 import { EntranceIndex, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
-import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
-
-/** Why a part of a rule cannot be evaluated. */
-export interface RuleGap {
-  readonly reason: string
-  /** The item of the rule, or the hostname that it matched. */
-  readonly item: string
-  readonly isLimit?: true
-}
+import type { RuleDestination, RuleGap, RuleProblem, RuleSource, RuleTrace } from './rule-parts.ts'
+import { isTracedRule, planTraces } from './traced-rules.ts'
 
 export interface RulePlan {
   readonly rule: IntentRule
   readonly sources: readonly RuleSource[]
   readonly destinations: readonly RuleDestination[]
+  /** Replaces the destinations of a rule for MAC addresses or a Kubernetes service. */
+  readonly traces?: readonly RuleTrace[]
   /** Only for `never`. */
   readonly entrances: readonly RuleEntrance[]
   readonly gaps: readonly RuleGap[]
@@ -75,10 +71,16 @@ export class RulePlanner {
 
   plan(rule: IntentRule): RulePlan {
     const gaps: RuleGap[] = []
-    const named = rule.sources.flatMap((item) => this.listSources(rule, item, gaps))
+    const items = rule.sources.flatMap((item) => this.resolveSource(rule, item, gaps))
+    if (isTracedRule(rule)) {
+      const listSources = (resolved: IntentRule, item: string) => this.listSources(resolved, item, gaps)
+      const traced = planTraces(this.network, rule, items, listSources)
+      return { ...traced, destinations: [], entrances: [], gaps: [...gaps, ...traced.gaps] }
+    }
+    const named = items.flatMap((item) => this.listSources(rule, item, gaps))
     const destinations: RuleDestination[] = []
     for (const item of rule.targets)
-      for (const destination of this.listDestinations(rule, this.resolveTarget(rule, item), gaps)) {
+      for (const destination of this.listDestinations(rule, this.resolveTarget(rule, item, items[0]), gaps)) {
         if (this.remainingDestinations-- <= 0) {
           gaps.push({
             item: destination.target,
@@ -90,8 +92,8 @@ export class RulePlanner {
         const isOneWay = rule.kind === 'never' || rule.trace?.isOneWay
         destinations.push(isOneWay ? { ...destination, repliers: [] } : destination)
       }
-    const sources =
-      rule.trace && destinations[0] ? this.selectTraceSources(rule, named, destinations[0]) : named
+    const isFromNode = rule.trace && !items.some((item) => parsePrefix(item))
+    const sources = isFromNode && destinations[0] ? this.selectTraceSources(named, destinations[0]) : named
     // A host's packets are followed from its gateway, which those to its own subnet do not pass.
     for (const { ip, hostSubnet } of rule.kind === 'never' ? sources : [])
       if (hostSubnet && destinations.some((one) => one.ip !== ip && isInSubnet(hostSubnet, one.ip)))
@@ -130,22 +132,31 @@ export class RulePlanner {
     }
   }
 
+  /** A trace may name its source by a MAC address, or by a short or fully qualified hostname. */
+  private resolveSource({ trace, vlan, targets }: IntentRule, item: string, gaps: RuleGap[]): string[] {
+    if (!trace) return [item]
+    const version = vlan === undefined ? (parsePrefix(targets[0] ?? '')?.version ?? 4) : undefined
+    const source = resolveTraceSource(this.network, item, version)
+    if (typeof source === 'string') return [this.network.resolveHost(source) ?? source]
+    if (source.end.verdict !== 'delivered') gaps.push({ item, reason: source.end.reason.sentence })
+    return []
+  }
+
   /** A trace to a node goes to one of its addresses. */
-  private resolveTarget({ trace, vrf, sources }: IntentRule, item: string): string {
+  private resolveTarget({ trace, vrf }: IntentRule, item: string, source = ''): string {
     if (!trace || parsePrefix(item)) return item
-    const ip = selectTargetAddress(this.network, item, vrf, parsePrefix(sources[0]!)?.version)
+    const ip = selectTargetAddress(this.network, item, vrf, parsePrefix(source)?.version)
     return typeof ip === 'string' ? ip : item
   }
 
   /** A trace from a node has the source address that its route selects. */
   private selectTraceSources(
-    rule: IntentRule,
     named: readonly RuleSource[],
     { ip, version }: RuleDestination,
   ): readonly RuleSource[] {
     const { network } = this
     const at = named[0]
-    if (!at || parsePrefix(rule.sources[0]!)) return named
+    if (!at) return named
     const [hop] = network.getRoutes(at.hostname)?.lookUp(at.vrf, ip)?.action.nextHops ?? []
     const [own] = listSourceAddresses(network, at, version, hop?.interface, hop?.gateway ?? ip)
     const selected = this.nodes.listAll(at.hostname).find((one) => one.ip === own && one.vrf === at.vrf)
