@@ -19,6 +19,7 @@ import {
   quotaReasons,
 } from '../protocol/messages/quota-reasons.ts'
 import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
+import { VERDICT_SERIES } from '../protocol/checks/verdict-record.ts'
 import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../protocol/poller/poll-status.ts'
 import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/read-model.ts'
@@ -241,6 +242,7 @@ export class StatusChangeObserver {
     const servers = new Set([
       CLUSTER_PSEUDO_HOST,
       OUTAGE_SERIES.host,
+      VERDICT_SERIES.host,
       ...view.servers.map(({ server }) => server),
     ])
     return Object.keys(observed).flatMap((field) => {

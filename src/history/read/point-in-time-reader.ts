@@ -2,6 +2,7 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
 import { BASELINE_SERIES, type BaselineRows } from '../../protocol/checks/baseline.ts'
+import { parseVerdictRows, toRecordedStatus, VERDICT_SERIES } from '../../protocol/checks/verdict-record.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../protocol/events/system-events.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { addUncollectedTables } from '../../protocol/query/uncollected-tables.ts'
@@ -140,10 +141,14 @@ export class PointInTimeReader implements StoreReader {
     return []
   }
 
+  /** Whether a record still held at this time shows only later: see `readVerdictGaps`. */
   async validations(): Promise<ValidationStatus[]> {
-    return this.readClusterRows()
+    const { records } = parseVerdictRows(this.readClusterRows(VERDICT_SERIES.table, VERDICT_SERIES.host))
+    const recorded = [...records].map(([subject, record]) => toRecordedStatus(subject, record))
+    const runs = this.readClusterRows()
       .filter(([key]) => key.startsWith(VALIDATION_KEY_PREFIX))
       .map(([key, row]) => parseValidationRow(key, row))
+    return [...recorded, ...runs.filter((run) => recorded.every(({ name }) => name !== run.name))]
   }
 
   async alerts(): Promise<AlertOverview> {
@@ -161,11 +166,11 @@ export class PointInTimeReader implements StoreReader {
     return rows
   }
 
-  private readClusterRows(name = 'cluster'): [key: string, row: string][] {
+  private readClusterRows(name = 'cluster', host = 'cluster'): [key: string, row: string][] {
     // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
     if (this.db.metadata.readCorruptRangesAt(this.at).some(({ table }) => table === name))
       throw new CorruptChunkError()
-    return [...readStateAt(this.db, 'cluster', name, this.at)].map(([key, { row }]) => [key, row])
+    return [...readStateAt(this.db, host, name, this.at)].map(([key, { row }]) => [key, row])
   }
 
   async statsEnd(): Promise<undefined> {

@@ -198,6 +198,8 @@ export interface AlertingStatus {
   readonly problems: readonly string[]
   /** See `OutageState`. */
   readonly outagesRecordedUntil?: number
+  /** See `VerdictState`. */
+  readonly verdictsRecordedUntil?: number
   readonly clockSteps?: ClockSteps
 }
 

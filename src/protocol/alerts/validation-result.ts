@@ -1,14 +1,14 @@
 export interface ValidationSchedule {
   /** The name of the check, such as `bgp`, or TRACE_CHECK. */
   readonly check: string
-  /** The interval in milliseconds. */
+  /** The interval of the rows of its history, in milliseconds. */
   readonly every: number
 }
 
-/** The result of one run of a validation. */
+/** The result of a validation at one time. */
 export interface ValidationResult extends ValidationSchedule {
   readonly verdict: 'passed' | 'failed' | 'unknown'
-  /** The time of the run, in epoch milliseconds by the master's clock. */
+  /** In epoch milliseconds by the master's clock. */
   readonly at: number
   /** The number of items checked, such as sessions, and how many of them failed or were unknown. */
   readonly judged: number
@@ -24,8 +24,10 @@ export interface ValidationResult extends ValidationSchedule {
   readonly quiet?: true
 }
 
-/** A scheduled validation with its latest result, which is absent until it has run. */
+/** A validation with its result, which is absent until one is recorded. */
 export interface ValidationStatus extends ValidationSchedule {
   readonly name: string
   readonly result?: ValidationResult
+  /** Set for a `VerdictRecord`. Without it, the result is of one run that an earlier release made. */
+  readonly isRecord?: true
 }

@@ -6,6 +6,7 @@ import type { AlertCondition, CheckItem } from '../alerts/condition.ts'
 import type { Wiring } from '../alerts/diagnosis.ts'
 import type { Boundary, PathCoverage } from '../outages/outage.ts'
 import type { BaselineEdit } from './baseline.ts'
+import type { Verdict } from './verdict-record.ts'
 
 /** The limit for one poll. A canceled one loses all rows, which a busy server needs over a minute to read. */
 export const MAX_POLL_SECONDS = 240
@@ -51,6 +52,8 @@ export interface CheckProgress {
   readonly watermark?: number
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]
+  /** The verdicts to record, by subject. Absent until every test has run. */
+  readonly verdicts?: Readonly<Record<string, Verdict>>
   /** What the monitor has learned. It is offered again until the store has it. */
   readonly baselineEdit?: BaselineEdit
   /** Only in the first reply, and after a change. */

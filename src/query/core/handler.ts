@@ -5,6 +5,7 @@ import type { NetworkModel } from '../../network/state/network-model.ts'
 import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import type { AuditEntry } from '../../protocol/access/audit-events.ts'
 import type { PlannedChange } from '../../protocol/change-gate/change.ts'
+import type { VerdictState } from '../../protocol/checks/verdict-record.ts'
 import type { ClusterView, QueryRequest } from '../../protocol/cluster/local-api.ts'
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../protocol/messages/query-warnings.ts'
@@ -65,6 +66,8 @@ export interface QueryDataSources extends CheckSources {
   ): Promise<ThresholdOverview>
   /** The open and the recent outages. The history has the others. */
   outages(): Promise<OutageState>
+  /** The latest records of the continuous checks. The history has the earlier ones. */
+  verdicts(): Promise<VerdictState>
   /** The audit entries since `from`, in epoch milliseconds. */
   audit(from: number, isWanted: (entry: AuditEntry) => boolean): Promise<AuditLogExcerpt>
   /** The current cluster state, from cts-auth. */

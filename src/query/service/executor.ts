@@ -36,6 +36,7 @@ import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { IndexSource } from '../../store/read/key-index.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
+import { readVerdictState } from '../../store/read/verdicts.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { createSampleAccess } from '../../store/read/sample-access.ts'
@@ -136,6 +137,7 @@ export class QueryExecutor {
       suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       outages: () => this.read(readOutageState),
+      verdicts: () => this.read(readVerdictState),
       plannedChanges: () => this.read((handle) => readNamedRecords(handle, changeSetting)),
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),

@@ -4,6 +4,7 @@ import { compileGlob } from '../../base/text/parse/glob.ts'
 import { CHECK_VERDICTS } from '../../checks/engine/types.ts'
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
+import { toUnevaluatedResult, VERDICT_SERIES } from '../../protocol/checks/verdict-record.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../protocol/events/system-events.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
@@ -13,10 +14,11 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import {
   buildRetentionWarnings,
   defaultToLastDay,
+  MAX_CHANGES_PER_RESULT,
   scanHistoryRange,
   toRangeMessageDetails,
 } from '../changes/history-range-scan.ts'
-import { defineQuery, renderResultTable } from '../core/handler.ts'
+import { defineQuery, type QueryDataSources, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
   nullableStringSchema,
@@ -27,6 +29,7 @@ import {
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { listIntervalRows, readVerdictGaps, readVerdictSpans } from './verdict-history.ts'
 
 /** Servers record their own state under this table name and pseudo-hostname. */
 const CLUSTER_TABLE = 'cluster'
@@ -46,7 +49,7 @@ const columns = defineColumns({
 const fields = {
   name: stringSchema,
   check: stringSchema,
-  every: { ...withFormat(numberSchema, 'seconds'), description: 'interval between runs, in seconds' },
+  every: { ...withFormat(numberSchema, 'seconds'), description: 'interval of the rows of its history, in seconds' },
   verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
   judged: numberSchema,
@@ -58,12 +61,13 @@ const fields = {
 
 const VALIDATION_SCHEMA = { name: 'validation', fields, columns }
 
-/** Handles `show validation`: the latest result of each scheduled check, now or at an earlier time. */
+/** Handles `show validation`: the result of each validation, now or at an earlier time. */
 export const validationStatusHandler = defineQuery(
   builtinQueries.validation,
   VALIDATION_SCHEMA,
-  async (params, { store }, at) => {
-    const [validations, health] = await Promise.all([store.validations(), store.health()])
+  async (params, sources, at) => {
+    const [stored, health] = await Promise.all([sources.store.validations(), sources.store.health()])
+    const validations = health.past ? await continueRecords(stored, sources, at) : stored
     const name = getStringArgument(params.args, 'name')
     const matching = validations.filter(createValidationFilter(params.args))
     const sorted = [...matching].sort((a, b) => naturalCompare(a.name, b.name))
@@ -74,31 +78,66 @@ export const validationStatusHandler = defineQuery(
   },
 )
 
+/** Returns the results at a past time, given the last records before it. */
+async function continueRecords(
+  validations: readonly ValidationStatus[],
+  sources: QueryDataSources,
+  at: number,
+): Promise<ValidationStatus[]> {
+  const gaps = await readVerdictGaps(sources, { from: at, to: at })
+  const isEvaluated = !gaps.some(({ from, until }) => from < at && at < until)
+  return validations.map((validation) => {
+    if (!validation.isRecord) return validation
+    const result = isEvaluated ? { ...validation.result!, at } : toUnevaluatedResult(validation, at)
+    return { ...validation, result }
+  })
+}
+
 const VALIDATION_HISTORY_SCHEMA = { name: 'validation-history', fields, columns }
 
-/** Handles `show validation-history`: every run of the scheduled checks in a time range. */
+/** Handles `show validation-history`: a row for each interval of each validation in a time range. */
 export const validationHistoryHandler = defineQuery(
   builtinQueries['validation-history'],
   VALIDATION_HISTORY_SCHEMA,
-  async (params, { store, history }, now) => {
+  async (params, sources, now) => {
+    const { store, history } = sources
     const { from, to } = parseTimeRange(defaultToLastDay(params), now)!
     const range = history.openRange({ from, to: Math.min(to, now) }, now)
     const name = getStringArgument(params.args, 'name')
     const matches = createValidationFilter(params.args)
+    // Releases up to 0.5.0 stored each run.
     const select = ({ key, after }: RowTransition) => {
       if (after === undefined || !key.startsWith(VALIDATION_KEY_PREFIX)) return undefined
       const validation = parseValidationRow(key, after)
       return matches(validation) ? validation : undefined
     }
     const scan = await scanHistoryRange(range, [CLUSTER_TABLE], [CLUSTER_TABLE], params, select)
-    const { items, count, isTruncated } = scan
+    const spans = readVerdictSpans(range, await readVerdictGaps(sources, range), matches)
+    const rows = [...scan.items]
+    let { count } = scan
+    for (const [subject, own] of spans) {
+      const intervals = listIntervalRows(subject, own)
+      // One more than fits shows that the result is cut short.
+      const limit = params.args.count === true ? Infinity : MAX_CHANGES_PER_RESULT + 1
+      for (const row of intervals.take(limit)) {
+        count++
+        if (limit !== Infinity) rows.push(row)
+      }
+    }
+    rows.sort((a, b) => b.result.at - a.result.at)
+    const items = rows.slice(0, MAX_CHANGES_PER_RESULT)
+    const omitted = rows[MAX_CHANGES_PER_RESULT]
+    const isTruncated = scan.isTruncated || omitted !== undefined
+    const cutWarnings = omitted
+      ? [queryWarnings.create('changes-cut', { time: new Date(omitted.result.at).toISOString() })]
+      : scan.warnings
     const warnings = [
       queryWarnings.create('changes', toRangeMessageDetails(range)),
       ...range.warnings,
-      ...buildRetentionWarnings(range, [], (host) => host === CLUSTER_TABLE),
+      ...buildRetentionWarnings(range, [], (host) => host === CLUSTER_TABLE || host === VERDICT_SERIES.host),
       ...buildStalenessWarnings(await range.store.health(), range.to),
-      ...scan.warnings,
-      ...(items.length > 0 ? [] : buildUnknownNameWarnings(name, await store.validations())),
+      ...cutWarnings,
+      ...(count > 0 ? [] : buildUnknownNameWarnings(name, await store.validations())),
     ]
     const resultTable = { name: 'validation-history', count, isTruncated, ...buildValidationRows(items, now) }
     return renderResultTable(resultTable, params, warnings)
@@ -111,7 +150,7 @@ function createValidationFilter(args: QueryArguments): (validation: ValidationSt
   return ({ name, check }) => matchesName(name) && matchesCheck(check)
 }
 
-/** Warns if no scheduled check matches the name. */
+/** Warns if no validation matches the name. */
 function buildUnknownNameWarnings(
   name: string | undefined,
   validations: readonly ValidationStatus[],
@@ -135,7 +174,7 @@ function buildValidationRows(
         return [
           ...[name, check, verdict, `${formatAge(at - result.at)} ago`],
           ...[judged, failed, unknown].map(String),
-          // Measure to the last run, because the state since then is unknown.
+          // Measure to the time of the result, because the state since then is unknown.
           ...[since === undefined ? '-' : formatAge(result.at - since), firstFailure],
         ]
       }),

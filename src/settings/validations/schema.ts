@@ -81,7 +81,7 @@ function findArgumentProblem(args: unknown, names: readonly string[]): string | 
 }
 
 /** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
-const formatArguments = ({ check, args }: ScheduledValidation) =>
+export const formatValidationArguments = ({ check, args }: ScheduledValidation) =>
   check === TRACE_CHECK
     ? formatTraceArguments(args)
     : ARGUMENT_NAMES.flatMap((name) => {
@@ -136,14 +136,14 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   withBuiltins: withBuiltinValidations,
   toJson(validation) {
     const { name, check, every, by, created } = validation
-    const asked = formatArguments(validation)
+    const asked = formatValidationArguments(validation)
     return { name, check, every: every / 1000, asked, by, created: created === 0 ? null : created / 1000 }
   },
   columns: [
     { header: 'Name', cell: ({ name }) => name },
     { header: 'Type', cell: ({ check }) => check },
     { header: 'Every', cell: ({ every }) => formatDuration(every) },
-    { header: 'Asked', cell: (validation) => formatArguments(validation) || '-' },
+    { header: 'Asked', cell: (validation) => formatValidationArguments(validation) || '-' },
     { header: 'By', cell: ({ by }) => by },
   ],
 }

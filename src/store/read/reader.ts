@@ -29,7 +29,6 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
-import { readValidationResults } from '../settings/read.ts'
 import { readUnacceptedHosts } from './acceptance.ts'
 import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
@@ -42,6 +41,7 @@ import { toRowPages } from './row-pages.ts'
 import { correctFutureContacts } from './store-clock.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { measureTables, readHashes, readTables, scanTables, type TableLocation } from './table-scan.ts'
+import { readValidationResults } from './validations.ts'
 
 /** Assumed until an agent has reported its heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
@@ -183,7 +183,7 @@ export class LocalStoreReader implements StoreReader {
   }
 
   async validations(): Promise<ValidationStatus[]> {
-    return readValidationResults(await this.getHandle())
+    return readValidationResults(await this.getHandle(), Date.now())
   }
 
   async baseline(known?: BaselineRows): Promise<BaselineRows> {

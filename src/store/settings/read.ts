@@ -1,5 +1,3 @@
-import type { ValidationResult, ValidationStatus } from '../../protocol/alerts/validation-result.ts'
-import { VALIDATION_KEY_PREFIX } from '../../protocol/events/system-events.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import { type EnrollmentToken, enrollmentSetting } from '../../settings/enrollment/schema.ts'
@@ -8,8 +6,11 @@ import type { IntentRule } from '../../settings/intent/schema.ts'
 import { withDefaultRules } from '../../settings/thresholds/defaults.ts'
 import { type ThresholdRule, thresholdSetting } from '../../settings/thresholds/schema.ts'
 import { TRACE_CHECK, toTraceRules } from '../../settings/validations/saved-trace.ts'
-import { validationSetting, withBuiltinValidations } from '../../settings/validations/schema.ts'
-import { formatClusterField } from '../client/keys.ts'
+import {
+  type ScheduledValidation,
+  validationSetting,
+  withBuiltinValidations,
+} from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readControlField, readControlHash } from '../migrations/read.ts'
 import { readScalarSetting } from './scalar.ts'
@@ -33,21 +34,9 @@ export async function readNamedRecord<T extends NamedSettingRecord>(
   return text === undefined ? undefined : (JSON.parse(text) as T)
 }
 
-/** Returns the field of the `observed` hash that holds a validation's latest result. */
-export const formatValidationResultField = (name: string) =>
-  formatClusterField(`${VALIDATION_KEY_PREFIX}${name}`)
-
-/** Reads all validations, including the built-in ones, each with its latest result. */
-export async function readValidationResults(store: StoreHandle): Promise<ValidationStatus[]> {
-  const validations = withBuiltinValidations(await readNamedRecords(store, validationSetting))
-  const fields = validations.map(({ name }) => formatValidationResultField(name))
-  const texts = await store.redis.hmget(store.keys.observed, ...fields)
-  return validations.map(({ name, check, every }, i) => ({
-    name,
-    check,
-    every,
-    ...(texts[i] ? { result: JSON.parse(texts[i]) as ValidationResult } : {}),
-  }))
+/** Reads all validations, including the built-in ones. */
+export async function readValidations(store: StoreHandle): Promise<ScheduledValidation[]> {
+  return withBuiltinValidations(await readNamedRecords(store, validationSetting))
 }
 
 /** Reads all threshold rules, including the default ones. */

@@ -315,6 +315,7 @@ export async function show(
         gaps: new Map(),
         recordedUntil: NOW,
       }),
+      verdicts: async () => ({ records: new Map(), recordedUntil: NOW }),
       storedLabels: async () => NO_STORED_LABELS,
       statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
       samples: createFakeSamples(buildHealthySamples(at)),
