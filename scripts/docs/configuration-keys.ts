@@ -404,6 +404,10 @@ notifier-filters:
       },
       comment: { fallback: 'none', meaning: 'The reason, shown by `netq show silences`.' },
       by: { fallback: 'none', meaning: 'Who added it. `netq silence` sets this.' },
+      change: {
+        fallback: 'none',
+        meaning: 'The planned change whose end also ends the silence. `netq change begin` sets this.',
+      },
     },
     example: `
 notifier-silences:
@@ -411,5 +415,18 @@ notifier-silences:
     rule:
       hostname: leaf01
     until: 2030-01-15T06:00:00Z`,
+  },
+  {
+    title: 'The rule of a silence',
+    level: 3,
+    intro: 'It has the keys of [any rule](#rules), and one more.',
+    paths: ['notifier-silences.rule'],
+    keys: {
+      rule: {
+        fallback: 'any',
+        meaning:
+          'The exact name of a threshold rule. The silence then matches only its breaches. `suppress_until` sets this.',
+      },
+    },
   },
 ]

@@ -350,7 +350,7 @@ export class Notifier {
     { store, health, master }: LocalState,
     readAgents: () => Promise<AgentRecord[]>,
   ): Promise<void> {
-    const stored = await store.settings()
+    const stored = await store.effectiveSettings()
     // An empty replica has yet to copy the settings.
     if (!master && health.markerTime === 0) return
     const settings = await this.settings.load(store, readAgents)
@@ -370,7 +370,7 @@ export class Notifier {
   /** Uses the settings that the previous process saw last, or else the defaults, until the store responds. */
   private async applySavedSettings(): Promise<void> {
     const load = (stored = NO_SETTINGS) =>
-      this.fallbackSettings.load({ settings: async () => stored }, async () => [])
+      this.fallbackSettings.load({ effectiveSettings: async () => stored }, async () => [])
     const settings = await load(this.savedSettings.read()).catch(() => load())
     await this.dispatcher.applySettings(settings, false, true)
     this.hasReceivers = true

@@ -8,9 +8,6 @@ import {
 } from './config/silence-edits.ts'
 import { buildNodeRule } from './config/silence-requests.ts'
 
-/** The name of a silence is used again, so the comment identifies the one of a change. */
-const toComment = ({ name }: PlannedChange) => `until netq change end ${name}`
-
 /** Leaves the operator time to shut the machine down, and to decommission its host. */
 const REPLACED_SERVER_SILENCE_MS = 3_600_000
 
@@ -24,14 +21,11 @@ export class ChangeWindowEditor {
 
   async open(change: PlannedChange, until: number): Promise<void> {
     const rule = buildNodeRule(change.nodes!, undefined, await this.deps.local.reader().agents())
+    const { name, by } = change
+    const silence = { rule, until, change: name, comment: `until netq change end ${name}`, by }
     await this.deps.editSettings((sections, _, settledNow) => {
       removeSilence(sections, change)
-      appendSilence(
-        sections,
-        { rule, until, comment: toComment(change), by: change.by },
-        Date.now(),
-        settledNow,
-      )
+      appendSilence(sections, silence, Date.now(), settledNow)
       requireSilenceLimit(sections)
     })
   }
@@ -52,5 +46,5 @@ export class ChangeWindowEditor {
 }
 
 function removeSilence(sections: RawNotifierSections, change: PlannedChange): void {
-  removeSilences(sections, ({ comment }) => comment === toComment(change))
+  removeSilences(sections, (entry) => entry.change === change.name)
 }

@@ -33,8 +33,8 @@ const IGNORED_KEYS = {
 /** A server that restores a backup has not been recording outages, so it closes those that it imports. */
 const IGNORED_AFTER_RESTORE = { 'show outages': ['state', 'end', 'unknown', 'recordedUntil'] }
 
-/** Lists to which later releases add defaults. */
-const GROWING_LISTS = ['limits', 'retention', 'validations', 'tca']
+/** Lists to which later releases add defaults, or the silence of a suppressed rule until that ends. */
+const GROWING_LISTS = ['limits', 'retention', 'validations', 'tca', 'silences']
 
 /** What a restore leaves as it is, by docs/operations/backup-restore.md. */
 const NOT_RESTORED = [
@@ -61,8 +61,17 @@ export function listExpectedAnswers({ tables, history, settings, alerts }, part:
       for (const list of GROWING_LISTS)
         if (Array.isArray(pattern[list]))
           pattern[list] = expect.arrayContaining(pattern[list].map((item) => expect.objectContaining(item)))
+      if (command.startsWith('show channels')) pattern.settings.silences.push(...listRuleSilences(settings))
       return [command, pattern]
     })
+}
+
+/** The migration turns each suppressed rule into a silence. */
+function listRuleSilences(settings) {
+  const rules = Object.values(settings).flatMap((answer) => answer.tca ?? [])
+  return rules
+    .filter(({ suppressUntil }) => suppressUntil)
+    .map(({ name, suppressUntil }) => ({ rule: { rule: name }, until: Math.floor(suppressUntil) }))
 }
 
 const omitKeys = (answer, keys) =>

@@ -104,7 +104,8 @@ export async function startThresholdStore() {
     setEvaluatedAt: (time: number) =>
       admin.hset(keys.alerting, 'status', JSON.stringify({ time, checks: [], problems: [] })),
     async setIntegrations(...names: string[]) {
-      const text = JSON.stringify({ 'notifier-integrations': names.map((name) => ({ name })) })
+      const channels = names.map((name) => ({ name, type: 'slack', webhook: 'http://127.0.0.1:9/' }))
+      const text = JSON.stringify({ 'notifier-integrations': channels })
       await admin.hset(keys.settings, 'text', text)
     },
     /** Registers a host, and returns a fake agent that writes through the store's own functions. */

@@ -132,7 +132,9 @@ function listRedirected(section: Section, { before, after, hasSecrets }: PlanCon
 async function listWrites(changed: readonly Section[], context: PlanContext): Promise<RecordWrite[]> {
   try {
     const writers = [...new Set(changed.map(({ write }) => write))]
-    return (await Promise.all(writers.map(async (write) => write(context)))).flat()
+    const records = (await Promise.all(writers.map(async (write) => write(context)))).flat()
+    // A later section may amend the record of an earlier one, as a deleted threshold ends its silences.
+    return [...new Map(records.map((record) => [`${record.hash} ${record.field}`, record])).values()]
   } catch (error) {
     const message = describeRefusal(error)
     throw new ConfigError([{ path: 'the configuration', message }], { cause: error })

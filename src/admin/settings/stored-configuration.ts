@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import type { Guard } from '../../settings/configuration-edit.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { previewMigration } from '../../store/migrations/read.ts'
+import { buildGuard } from './framework/guard.ts'
 import type { StoredConfiguration, StoredHash } from './framework/section.ts'
 import { SECTIONS } from './sections.ts'
 
@@ -19,10 +19,7 @@ export async function readStoredConfiguration(store: StoreHandle): Promise<Store
 /** The master applies an edit only while these hold, so no concurrent change is lost. */
 export function listGuards(stored: StoredConfiguration): Guard[] {
   return [...Map.groupBy(SECTIONS, ({ hash }) => hash)].map(([hash, sections]) => {
-    const values = stored[hash]!
     const isWhole = sections.some(({ fields }) => fields === undefined)
-    const fields = isWhole ? Object.keys(values) : sections.flatMap((section) => section.fields!)
-    const text = fields.map((field) => values[field] ?? '').join('\n')
-    return { hash, fields, isWhole, digest: createHash('sha1').update(text).digest('hex') }
+    return buildGuard(hash, stored[hash]!, isWhole ? undefined : sections.flatMap(({ fields }) => fields!))
   })
 }

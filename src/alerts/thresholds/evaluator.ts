@@ -6,7 +6,6 @@ import {
   type HostMeasurements,
   type Measurement,
 } from '../../settings/thresholds/measurements.ts'
-import { isSuppressed } from '../../settings/thresholds/schema.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import type { CompiledRule } from './conditions.ts'
 import { CountWindow } from './count-window.ts'
@@ -60,15 +59,11 @@ export class ThresholdEvaluator {
     for (const id of breaches?.keys() ?? []) if (this.rules.get(id)?.event.feed === feed) breaches!.delete(id)
   }
 
-  /** A suppressed rule lists nothing, so its alerts neither start nor end early. */
   listActive(now: number): AlertCondition[] {
     const conditions: AlertCondition[] = []
     for (const { breaches } of this.hosts.values())
-      for (const [id, byLabel] of breaches) {
-        const rule = this.rules.get(id)?.rule
-        if (rule && isSuppressed(rule, now)) continue
+      for (const byLabel of breaches.values())
         for (const breach of byLabel.values()) if (breach.isActive(now)) conditions.push(breach.condition)
-      }
     return conditions
   }
 

@@ -25,7 +25,7 @@ const RULE_HELP = {
 const OPTION_HELP = {
   scope:
     "hostname, then interface, sensor, disk, service or BGP neighbor; names or patterns: 'leaf*,swp1', role=leaf,swp1",
-  '0-31622400': 'seconds from now during which the rule raises no new alert; 0 ends the suppression',
+  '0-31622400': "seconds from now for which the rule's alerts are silenced; 0 ends that silence",
   'threshold-value': 'the rule is true beyond this value, in the unit of its event',
   'recovery-value': 'a firing alert resolves at this value (default: the threshold)',
   span: 'how long the rule must be true before its alert fires: 5m (default: 0s)',
@@ -68,7 +68,7 @@ const addRule: AdminCommandSpecs[string] = {
 }
 
 const changeRule: AdminCommandSpecs[string] = {
-  summary: 'Change, deactivate or suppress a threshold rule',
+  summary: 'Change, deactivate or silence a threshold rule',
   values: { 'tca-id': RULE_HELP, ...OPTION_HELP },
   route: addThresholdRoute,
   body: (args) => ({ tcaId: args['tca-id'], ...toRequestOptions(args) }),

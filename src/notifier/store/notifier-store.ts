@@ -13,6 +13,7 @@ import { isMissingFunction } from '../../protocol/messages/write-errors.ts'
 import { type ScheduledValidation, validationSetting } from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
+import { previewMigration } from '../../store/migrations/read.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { type AuditState, readAuditState } from '../../store/read/audit-log.ts'
 import { readDuties } from '../../store/read/duties.ts'
@@ -187,6 +188,14 @@ export class NotifierStore {
     return readNamedRecords({ redis: this.redis, keys: this.keys }, validationSetting)
   }
 
+  /** Returns the settings to route by: before the store's migration, what that will make of them. */
+  async effectiveSettings(): Promise<VersionedSettings> {
+    const preview = await previewMigration({ redis: this.redis, keys: this.keys }, ['settings'])
+    const stored = await this.settings()
+    return preview ? { ...stored, text: preview.settings!.text ?? '' } : stored
+  }
+
+  /** Returns the settings as they are stored, for an edit, and for the comparison with netq.yml. */
   async settings(): Promise<VersionedSettings> {
     // A drill begins and ends together with its settings, so the mark is read on both sides of them.
     const store = { redis: this.redis, keys: this.keys }

@@ -5,7 +5,7 @@ import { withSelectedHosts } from '../config/rule-selectors.ts'
 import type { NotifierStore } from './notifier-store.ts'
 import { parseStoredSettings } from './settings-sync.ts'
 
-type SettingsSource = Pick<NotifierStore, 'settings'>
+type SettingsSource = Pick<NotifierStore, 'effectiveSettings'>
 type NodeReader = () => Promise<readonly LabeledNode[]>
 
 /** Leaves the local log file as the only receiver. */
@@ -31,7 +31,7 @@ export class SettingsCache {
 
   /** Loads the settings even if they are unchanged, because the labels may have changed. */
   async load(store: SettingsSource, readNodes: NodeReader): Promise<NotifierSettings> {
-    const { text, isDrill } = await store.settings()
+    const { text, isDrill } = await store.effectiveSettings()
     const turn = ++this.turns
     const stored = await parseStoredSettings(decryptText(this.readKey, 'settings', text))
     const settings = await withSelectedHosts(isDrill ? withoutRemoteReceivers(stored) : stored, readNodes)
@@ -42,7 +42,7 @@ export class SettingsCache {
 
   /** Picks up a change before a routing decision, so that a silence holds as soon as it is confirmed. */
   async refresh(store: SettingsSource, readNodes: NodeReader): Promise<void> {
-    if (!this.latest || (await store.settings()).text === this.latest.text) return
+    if (!this.latest || (await store.effectiveSettings()).text === this.latest.text) return
     // Notifications go on under the previous settings, and the notifier's poll reports the error.
     await this.load(store, readNodes).catch(() => {})
   }

@@ -217,7 +217,7 @@ const FILE_MODE = 0o640
 const toRestrictedMode = (mode: number) => (mode & 0o760) | FILE_MODE
 
 export async function readNotifierSettings(store: NotifierStore): Promise<NotifierSettings> {
-  return parseStoredSettings((await store.settings()).text)
+  return parseStoredSettings((await store.effectiveSettings()).text)
 }
 
 /** Serializes sections for the store as canonical JSON, or '' if there are none. */

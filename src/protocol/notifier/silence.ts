@@ -16,6 +16,8 @@ export interface Silence {
   readonly weekly?: string
   readonly comment?: string
   readonly by?: string
+  /** The name of the planned change whose end also ends it. */
+  readonly change?: string
 }
 
 /** A silence as it is written in netq.yml and in the store. */
@@ -27,10 +29,11 @@ export interface SilenceEntry {
   readonly weekly?: string | null | undefined
   readonly comment?: string | null | undefined
   readonly by?: string | null | undefined
+  readonly change?: string | null | undefined
 }
 
 /** @param entry must have been validated */
-export function toSilence({ name, rule, from, until, weekly, comment, by }: SilenceEntry): Silence {
+export function toSilence({ name, rule, from, until, weekly, comment, by, change }: SilenceEntry): Silence {
   return {
     name,
     rule: rule ?? {},
@@ -39,12 +42,22 @@ export function toSilence({ name, rule, from, until, weekly, comment, by }: Sile
     ...(weekly && { weekly }),
     ...(comment && { comment }),
     ...(by && { by }),
+    ...(change && { change }),
   }
 }
 
 /** @param text the notifier settings in the store */
 export const listSilenceEntries = (text: string): SilenceEntry[] =>
   (JSON.parse(text || '{}') as { 'notifier-silences'?: SilenceEntry[] | null })['notifier-silences'] ?? []
+
+/** True for the silence that `suppress_until` stands for: one window for every breach of that rule. */
+export function coversThresholdRule(
+  { rule, weekly }: { readonly name: string; readonly rule?: unknown; readonly weekly?: unknown },
+  ruleName: string,
+): boolean {
+  const { rule: name, ...fields } = (rule ?? {}) as SilenceRule
+  return name === ruleName && !weekly && Object.keys(fields).length === 0
+}
 
 export const WEEK_MS = 7 * 86_400_000
 

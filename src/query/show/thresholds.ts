@@ -3,10 +3,10 @@ import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
+import { coversThresholdRule, isSilenceActive, type Silence } from '../../protocol/notifier/silence.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
 import { buildCoverageWarnings, type RuleCoverage } from '../../settings/thresholds/coverage.ts'
 import { OBJECT_KINDS, type ObjectKind } from '../../settings/thresholds/events.ts'
-import { isSuppressed } from '../../settings/thresholds/schema.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
@@ -94,7 +94,8 @@ export const thresholdRulesHandler = defineQuery(
       ...active.filter(({ rule }) => !rule.isDefault || name !== undefined).flatMap(buildCoverageWarnings),
       ...active.flatMap((coverage) => buildChannelWarnings(coverage, channels)),
     ]
-    const records = rules.map((coverage) => toRecord(coverage, at))
+    const silences = (await store.silences()).filter((silence) => isSilenceActive(silence, at))
+    const records = rules.map((coverage) => toRecord(coverage, silences))
     const cells = () => records.map((record, i) => toCells(record, rules[i]!))
     const table = {
       name: 'tca',
@@ -107,8 +108,11 @@ export const thresholdRulesHandler = defineQuery(
   },
 )
 
-function toRecord({ rule, event, matches }: RuleCoverage, now: number) {
-  const { name, eventId, hostname, object, channels, by, suppressedUntil = 0 } = rule
+function toRecord({ rule, event, matches }: RuleCoverage, activeSilences: readonly Silence[]) {
+  const { name, eventId, hostname, object, channels, by } = rule
+  const ends = activeSilences
+    .filter((silence) => coversThresholdRule(silence, name))
+    .map(({ until }) => until)
   const objectKey = event && SCOPE_KEYS[event.object]
   return {
     name,
@@ -120,7 +124,7 @@ function toRecord({ rule, event, matches }: RuleCoverage, now: number) {
     threshold: event?.fixedThreshold === undefined ? (rule.threshold ?? null) : null,
     unit: event?.unit ?? null,
     thresholdType: rule.threshold === undefined ? 'vendor_set' : 'user_set',
-    suppressUntil: isSuppressed(rule, now) ? suppressedUntil / 1000 : null,
+    suppressUntil: ends.length > 0 ? Math.max(...ends) / 1000 : null,
     recovery: rule.recovery ?? null,
     duration: rule.durationMs / 1000,
     matches,

@@ -49,7 +49,7 @@ function buildFileSchema(zod: typeof z) {
     zod,
     {
       name: nameSchema(zod, 'a filter'),
-      rule: ruleSchema(zod).nullish(),
+      rule: ruleSchema(zod, {}).nullish(),
       output: array(string(outputError), outputError).nullish(),
       terminate_on_match: boolean('`terminate_on_match` must be True or False').nullish(),
     },
@@ -60,7 +60,7 @@ function buildFileSchema(zod: typeof z) {
     zod,
     {
       name: nameSchema(zod, 'a silence'),
-      rule: ruleSchema(zod).nullish(),
+      rule: ruleSchema(zod, { rule: referenceSchema(zod, 'rule', 'a threshold rule') }).nullish(),
       from: timeSchema(zod, 'from').nullish(),
       until: timeSchema(zod, 'until'),
       weekly: string(zoneError)
@@ -68,6 +68,7 @@ function buildFileSchema(zod: typeof z) {
         .nullish(),
       comment: noteSchema(zod, 'comment').nullish(),
       by: noteSchema(zod, 'by').nullish(),
+      change: referenceSchema(zod, 'change', 'a change').nullish(),
     },
     'a silence must be a mapping with the keys `name`, `rule` and `until`',
   )
@@ -108,7 +109,7 @@ function consoleUrlSchema({ string }: typeof z) {
   )
 }
 
-function ruleSchema(zod: typeof z) {
+function ruleSchema<Extra extends Record<string, z.ZodType>>(zod: typeof z, extraKeys: Extra) {
   const value = (key: keyof FilterRule) => {
     const message = `\`${key}\` must be a regular expression`
     return zod
@@ -129,7 +130,7 @@ function ruleSchema(zod: typeof z) {
     ReturnType<typeof value>
   >
   const message = '`rule` must map keys to regular expressions, such as hostname: leaf.*'
-  return strictMappingSchema(zod, shape, message).partial()
+  return strictMappingSchema(zod, { ...shape, ...extraKeys }, message).partial()
 }
 
 const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.toUpperCase())
@@ -137,6 +138,11 @@ const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.t
 function nameSchema({ string }: typeof z, subject: string) {
   const message = `${subject} requires a \`name\` of up to 64 printable characters`
   return string(message).regex(/^[^\0-\x1f\x7f]{1,64}$/, message)
+}
+
+function referenceSchema({ string }: typeof z, key: string, subject: string) {
+  const message = `\`${key}\` must be the name of ${subject}`
+  return string(message).regex(/^[\w.-]{1,64}$/, message)
 }
 
 function timeSchema({ string }: typeof z, key: string) {

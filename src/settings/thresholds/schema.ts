@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { SEVERITIES, type Severity } from '../../protocol/alerts/notifications.ts'
 import {
-  MAX_CREATION_LEAD_MS,
   type NamedSettingRecord,
   namedRecordSchema,
   type SettingStorage,
@@ -25,20 +24,11 @@ export interface ThresholdRule extends NamedSettingRecord {
   readonly recovery?: number
   /** How long the threshold must be crossed in every sample. */
   readonly durationMs: number
-  /** In epoch milliseconds. */
-  readonly suppressedUntil?: number
-  /** When the suppression began. Absent if a release before 0.4.0 has stored it. */
-  readonly suppressedAt?: number
   /** The integrations to notify. If empty, the notifier's filters decide. */
   readonly channels: readonly string[]
   /** Set for a default rule that no operator has changed. It is never stored. */
   readonly isDefault?: true
 }
-
-export const isSuppressed = (
-  { suppressedAt = 0, suppressedUntil = 0 }: ThresholdRule,
-  now: number,
-): boolean => suppressedAt <= now + MAX_CREATION_LEAD_MS && now < suppressedUntil
 
 export const thresholdSetting: SettingStorage<ThresholdRule> = {
   noun: 'tca',
@@ -54,8 +44,6 @@ export const thresholdSetting: SettingStorage<ThresholdRule> = {
     threshold: z.exactOptional(z.number()),
     recovery: z.exactOptional(z.number()),
     durationMs: z.int().min(0),
-    suppressedUntil: z.exactOptional(z.int()),
-    suppressedAt: z.exactOptional(z.int()),
     channels: z.array(z.string().max(200)).max(MAX_RULE_CHANNELS),
   }),
   maxRecords: 100,

@@ -1,6 +1,7 @@
 import { migrateAlertMember } from './alert-conditions.ts'
 import { jumpCredentialMigration } from './jump-credentials.ts'
 import { type ControlHashes, defineMigration, type HashFields, type Migration } from './migration.ts'
+import { changeSilenceMigration, thresholdSilenceMigration } from './silences.ts'
 
 /** Returns a hash with this one field, or an empty one if there is no value. */
 const toField = (name: string, value: string | undefined): HashFields =>
@@ -94,6 +95,8 @@ const MIGRATIONS: readonly Migration[] = [
     }),
     luaFunction: 'netq_mark_unaccepted',
   }),
+  thresholdSilenceMigration,
+  changeSilenceMigration,
 ]
 
 /** Lists the steps that a store of this format still needs. */

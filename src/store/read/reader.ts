@@ -29,6 +29,7 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
+import { readControlField } from '../migrations/read.ts'
 import { readUnacceptedHosts } from './acceptance.ts'
 import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
@@ -172,8 +173,8 @@ export class LocalStoreReader implements StoreReader {
   }
 
   async silences(): Promise<Silence[]> {
-    const { redis, keys } = await this.getHandle()
-    return listSilenceEntries((await redis.hget(keys.settings, 'text')) ?? '').map(toSilence)
+    const text = await readControlField(await this.getHandle(), 'settings', 'text')
+    return listSilenceEntries(text ?? '').map(toSilence)
   }
 
   async notifications(): Promise<DeliveryRecord[]> {

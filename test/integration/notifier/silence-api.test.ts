@@ -11,6 +11,7 @@ import { compileGlob, convertGlobToRegex } from '../../../src/base/text/parse/gl
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
 import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
+import { ChangeWindowEditor } from '../../../src/notifier/change-windows.ts'
 import { resolveWindow } from '../../../src/notifier/config/silence-requests.ts'
 import { ReceiverQueue } from '../../../src/notifier/dispatch/receiver-queue.ts'
 import { findSilence, routeEvent } from '../../../src/notifier/dispatch/routing.ts'
@@ -32,6 +33,7 @@ let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
 let reader: LocalStoreReader
 let api: FastifyInstance
+let windows: ChangeWindowEditor
 const commands = buildCommands([])
 const directory = mkdtempSync(join(tmpdir(), 'silence-'))
 const paths = resolvePaths(directory)
@@ -65,6 +67,7 @@ beforeAll(async () => {
   registerNotifierRoutes(api, deps)
   registerNotifierEditRoute(api, deps)
   registerSilenceRoutes(api, deps)
+  windows = new ChangeWindowEditor(deps)
 })
 afterAll(async () => {
   await redis.stop()
@@ -103,6 +106,26 @@ test('a wildcard silences the nodes that it names, until the same pattern ends i
   expect(await isSilenced('leaf02')).toBe(false)
   await netq('unsilence silence-2')
   expect(await reader.silences()).toEqual([])
+})
+
+test('a change ends its own silence, and not one with the same comment', async () => {
+  const change = { name: 'rack7', nodes: 'leaf01', by: 'bob', hasSilence: true } as never
+  await netq('silence leaf02 for 1h comment until netq change end rack7')
+  await windows.open(change, Date.now() + 60_000)
+  await windows.open(change, Date.now() + 120_000)
+  expect((await reader.silences()).map((silence) => silence.change)).toEqual([undefined, 'rack7'])
+  await windows.close(change)
+  expect([await isSilenced('leaf01'), await isSilenced('leaf02')]).toEqual([false, true])
+})
+
+test("a threshold rule's silence matches no event, and ends by its name", async () => {
+  const silence = { name: 'quiet-cpu', rule: { rule: 'cpu' }, until: START }
+  writeFileSync(paths.netqConfig, JSON.stringify({ 'notifier-silences': [silence] }))
+  await netq('silence leaf02 for 1h')
+  expect(await reader.silences()).toMatchObject([{ rule: { rule: 'cpu' } }, { name: 'silence-1' }])
+  expect(await isSilenced('leaf01')).toBe(false)
+  expect(await netq('unsilence quiet-cpu')).toMatch(/^Deleted silence quiet-cpu/)
+  expect(await reader.silences()).toMatchObject([{ name: 'silence-1' }])
 })
 
 test('a silence of an interface leaves the others alone', async () => {

@@ -337,6 +337,7 @@ function createNotifierStore(now: number): object {
   }
   return {
     settings: async () => ({ text: JSON.stringify(sections) }),
+    effectiveSettings: async () => ({ text: JSON.stringify(sections) }),
     behindMs: async () => SAMPLE_DURATION_MS,
     isMaster: async () => false,
     readDuties: async () => [

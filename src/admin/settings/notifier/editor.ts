@@ -4,6 +4,7 @@ import { type NotifierSections, parseNotifierSections } from '../../../notifier/
 import type { RawNotifierSections } from '../../../notifier/config/silence-edits.ts'
 import { serializeSections } from '../../../notifier/store/settings-sync.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
+import { listSilenceEntries } from '../../../protocol/notifier/silence.ts'
 import { readOldFormat } from '../../../store/migrations/read.ts'
 import type { MasterForwardDeps } from '../../core/forward-to-master.ts'
 import { editSection } from '../framework/edit-loop.ts'
@@ -56,10 +57,14 @@ async function storeSettings(
   text: string,
 ): Promise<boolean> {
   // Other settings wait for the migration, but an operator must be able to silence an alert meanwhile.
-  if ((await readOldFormat(await openStore())) !== undefined)
+  if (isKnownToLastRelease(text) && (await readOldFormat(await openStore())) !== undefined)
     return (await deps.master(await deps.view())).publishUnmigrated(version, text)
   return (await write({ records: await toNotifierWrites(version, text) })).outcome === 'OK'
 }
+
+/** A server of the last release would reject all of the notifier's settings for one key that it lacks. */
+const isKnownToLastRelease = (text: string): boolean =>
+  listSilenceEntries(text).every(({ rule, change }) => change === undefined && !(rule && 'rule' in rule))
 
 /** Errors have no file or line, because the input is a command. */
 async function validateSections(sections: RawNotifierSections): ReturnType<typeof parseNotifierSections> {

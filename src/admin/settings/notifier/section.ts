@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { NotifierSection } from '../../../base/config/yaml-validation.ts'
 import { parseNotifierSections, validateOutput } from '../../../notifier/config/parse.ts'
+import type { RawNotifierSections } from '../../../notifier/config/silence-edits.ts'
 import { parseReceiverNames, serializeSections } from '../../../notifier/store/settings-sync.ts'
 import type { RecordWrite } from '../../../settings/configuration-edit.ts'
 import { isSecretReference } from '../../../settings/framework/configuration.ts'
@@ -33,7 +34,12 @@ const readEntries = (hash: StoredHash, key: NotifierSection): Map<string, Fields
 
 const hasProxyPassword = (proxy: unknown): boolean => String(proxy).includes('@') || isSecretReference(proxy)
 
-async function writeNotifier({ stored, after, listChanged }: PlanContext): Promise<RecordWrite[]> {
+/** Returns the notifier's settings with the plan's changes to its sections. */
+export async function buildPlannedSections({
+  stored,
+  after,
+  listChanged,
+}: PlanContext): Promise<RawNotifierSections> {
   const replace = (section: Section, key: NotifierSection, value: unknown) =>
     listChanged(section).length > 0 && { [key]: after(section).size > 0 ? value : undefined }
   const edited = {
@@ -43,7 +49,12 @@ async function writeNotifier({ stored, after, listChanged }: PlanContext): Promi
     ...replace(filtersSection, 'notifier-filters', [...after(filtersSection).values()]),
   }
   const { sections } = await parseNotifierSections(JSON.stringify(edited), 'the notifier settings')
-  return toNotifierWrites(Number(stored(notifierSection).version ?? 0), serializeSections(sections))
+  return sections as RawNotifierSections
+}
+
+async function writeNotifier(context: PlanContext): Promise<RecordWrite[]> {
+  const text = serializeSections(await buildPlannedSections(context))
+  return toNotifierWrites(Number(context.stored(notifierSection).version ?? 0), text)
 }
 
 /** Replaces the notifier's settings if they are still at `version`. Throws ConfigError if invalid. */

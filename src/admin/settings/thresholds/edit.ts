@@ -62,7 +62,7 @@ export function createRule(
     channels: [],
     ...(threshold === undefined ? {} : { threshold }),
   }
-  return changeRule(initial, { thresholdType: 'user_set', ...request }, base.created, hasDevices)
+  return changeRule(initial, { thresholdType: 'user_set', ...request }, hasDevices)
 }
 
 /**
@@ -72,15 +72,12 @@ export function createRule(
 export function changeRule(
   rule: ThresholdRule,
   request: ThresholdRequest,
-  now: number,
   hasDevices: boolean,
 ): ThresholdRule {
   const event = requireThresholdEvent(rule.eventId)
-  const { isDefault, threshold, recovery, suppressedUntil, suppressedAt, ...kept } = rule
+  const { isDefault, threshold, recovery, ...kept } = rule
   const { scope, severity = rule.severity, isActive = rule.isActive, forMs = rule.durationMs } = request
   if (forMs > MAX_DURATION_MS) rejectRule('The duration can be at most 24h', 'duration')
-  const until = request.suppressSeconds === undefined ? suppressedUntil : now + request.suppressSeconds * 1000
-  const start = request.suppressSeconds === undefined ? suppressedAt : now
   return {
     ...kept,
     ...(scope === undefined ? {} : validateField('scope', () => parseScope(scope, event, hasDevices))),
@@ -89,9 +86,6 @@ export function changeRule(
     durationMs: forMs,
     channels: changeChannels(rule, request),
     ...validateField('threshold', () => changeLimits(rule, request, event)),
-    ...(until !== undefined && until > now
-      ? { suppressedUntil: until, ...(start && { suppressedAt: start }) }
-      : {}),
   }
 }
 

@@ -30,6 +30,7 @@ import {
 } from '../framework/section.ts'
 import { channelsSection } from '../notifier/section.ts'
 import { changeRule, createRule, rejectRule, requireThresholdEvent, type ThresholdRequest } from './edit.ts'
+import { planSilenceRemoval, withoutSilences, withSuppression } from './silences.ts'
 
 const describeNumber = (key: string, hint: string) => z.number(`\`${key}\` must be a number`).describe(hint)
 
@@ -99,16 +100,16 @@ export const thresholdsSection: Section<Entry> = {
         .map((one): Problem => [name, `it notifies the channel ${one}, which would not exist`, 'channels']),
     )
   },
-  write(context) {
-    const stored = parseRecords<ThresholdRule>(context.stored(thresholdsSection))
-    return context.listChanged(thresholdsSection).map((name) => {
-      const entry = context.after(thresholdsSection).get(name)
-      const { suppressedAt, suppressedUntil = 0 } = stored.get(name) ?? {}
-      const suppression = suppressedUntil > context.now && { suppressedAt, suppressedUntil }
-      const isStored = entry && (suppression || !isDeepStrictEqual(entry, DEFAULTS.get(name)))
-      const rule = isStored ? { ...toRule(entry, name, context), ...suppression } : undefined
-      return toRecordWrite(thresholdSetting.key, name, rule)
+  async write(context) {
+    const changed = context.listChanged(thresholdsSection)
+    const entries = context.after(thresholdsSection)
+    const writes = changed.map((name) => {
+      const entry = entries.get(name)
+      const isStored = entry && !isDeepStrictEqual(entry, DEFAULTS.get(name))
+      return toRecordWrite(thresholdSetting.key, name, isStored ? toRule(entry, name, context) : undefined)
     })
+    const deleted = changed.filter((name) => !entries.has(name))
+    return deleted.length > 0 ? [...writes, ...(await planSilenceRemoval(context, deleted))] : writes
   },
 }
 
@@ -139,9 +140,11 @@ export async function addRule(
   for (let number = Math.max(0, ...numbers) + 1; ; number++) {
     const name = request.name ?? `${event.id}_${number}`
     const rule = createRule({ name, created: Date.now(), by }, event, request, hasDevices)
-    const { outcome } = findDefaultRule(name)
-      ? { outcome: 'TAKEN' }
-      : await context.write(buildAddEdit(thresholdSetting, rule))
+    const { write } = withSuppression(context, name, request.suppressSeconds, by)
+    // With a silence in the edit, the master's refusal does not tell a taken name from a conflict.
+    const known = request.suppressSeconds === undefined ? [] : stored
+    const isTaken = findDefaultRule(name) !== undefined || known.some((other) => other.name === name)
+    const { outcome } = isTaken ? { outcome: 'TAKEN' } : await write(buildAddEdit(thresholdSetting, rule))
     if (outcome === 'OK') return rule
     if (outcome !== 'TAKEN') throw new ApiError(apiErrors.create('many-tcas'))
     if (request.name !== undefined) throw new ApiError(apiErrors.create('tca-taken', { name }))
@@ -161,16 +164,16 @@ export async function updateRule(
   if (!current) throw new ApiError(apiErrors.create('no-tca', { name: truncatePrintable(name) }))
   const { tcaId, json, ...options } = request
   if (Object.keys(options).length === 0) rejectRule('Give an option to change, such as: threshold <value>')
-  const now = Date.now()
-  const rule = changeRule(previous ?? { ...current, created: now, by }, options, now, hasDevices)
-  if (await replaceRecord(context, thresholdSetting, rule, previous)) return rule
+  const rule = changeRule(previous ?? { ...current, created: Date.now(), by }, options, hasDevices)
+  const editor = withSuppression(context, name, options.suppressSeconds, by)
+  if (await replaceRecord(editor, thresholdSetting, rule, previous)) return rule
   throw new EditConflictError(apiErrors.create('tca-changed', { name }))
 }
 
-/** Deletes a rule, or resets a default one. */
+/** Deletes a rule, or resets a default one, and ends its silences. */
 export async function deleteRule(context: EditContext, name: string): Promise<CommandResult> {
   const isDefault = findDefaultRule(name) !== undefined
-  if (!(await deleteRecord(context, thresholdSetting, name)))
+  if (!(await deleteRecord(withoutSilences(context, name), thresholdSetting, name)))
     throw new ApiError(apiErrors.create(isDefault ? 'default-tca' : 'no-tca', { name }))
   return commandResults.create(isDefault ? 'tca-reset' : 'tca-deleted', { name })
 }

@@ -6,6 +6,8 @@ import { AuditRecorder } from '../../../../src/access/audit/recorder.ts'
 import { registerConfigurationRoutes } from '../../../../src/admin/settings/apply.ts'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import { configurationCommands } from '../../../../src/cli/settings/configuration-commands.ts'
+import { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
+import { readNotifierSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import { formatAuditAction } from '../../../../src/protocol/access/audit-events.ts'
 import {
   applyConfigurationRoute,
@@ -65,6 +67,20 @@ test("audits a token's changes, also unconfirmed ones, but not those of a dry ru
       'netq apply change action=delete section=labels names=a: unknown',
       'netq apply change action=add section=labels names=a,d: succeeded',
     ])
+})
+
+test('a changed threshold keeps its silence, and a deleted one ends it beside another change', async () => {
+  const apply = async (request: object) => {
+    const body = { ...request, json: true }
+    const response = await server.inject({ method: 'POST', url: applyConfigurationRoute.path, body })
+    expect(response.statusCode, response.body).toBe(200)
+  }
+  const readSettings = () => readNotifierSettings(new NotifierStore(store.handle))
+  await store.netq('add tca event_id TCA_CPU_UTILIZATION_UPPER tca_name cpu threshold 90 suppress_until 60')
+  await apply({ text: 'thresholds: {cpu: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 80}}' })
+  expect((await readSettings()).silences).toMatchObject([{ rule: { rule: 'cpu' } }])
+  await apply({ text: 'thresholds: {}\nnotifier: {log_level: debug}', prune: true })
+  expect(await readSettings()).toMatchObject({ silences: [], logLevel: 'debug' })
 })
 
 test('names the file to which a link leads', async () => {

@@ -8,9 +8,12 @@ import {
 } from '../../../../src/agent/sample/interface-counters.ts'
 import { parseOptics } from '../../../../src/agent/sample/optics.ts'
 import { ResourceMeter } from '../../../../src/agent/sample/resources.ts'
+import { AlertRouter } from '../../../../src/alerts/alert-router.ts'
 import { ThresholdPoller } from '../../../../src/alerts/thresholds/poller.ts'
 import { ThresholdSource } from '../../../../src/alerts/thresholds/threshold-source.ts'
 import type { Logger } from '../../../../src/base/platform/log.ts'
+import { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
+import { readNotifierSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import type { AlertCondition } from '../../../../src/protocol/alerts/condition.ts'
 import { PROTOCOL_VERSION } from '../../../../src/protocol/core/version.ts'
 import { handwritten } from '../../../support/tables/fixtures.ts'
@@ -87,6 +90,12 @@ const cpu = (...values: (number | undefined)[]) =>
 const count = (...samples: object[]) => send(15, samples, (swp1) => agent.count(now, { swp1, eth0: {} }))
 const listMessages = () => [...open.values()].map(({ message }) => message)
 const CPU = 'event_id TCA_CPU_UTILIZATION_UPPER'
+
+/** Lists the rules whose open conditions the router holds back. */
+async function listSilenced(time = Date.now()): Promise<string[]> {
+  const router = new AlertRouter(await readNotifierSettings(new NotifierStore(store.handle)), time)
+  return [...open.values()].filter((condition) => router.isSilenced(condition)).map(({ name }) => name)
+}
 
 describe('a rule', () => {
   test('fires above its threshold, keeps its message, and clears at its recovery value', async () => {
@@ -181,25 +190,24 @@ describe('a rule', () => {
     expect(await drop()).toBe('cpu unknown')
   })
 
-  test('that is suppressed raises nothing new, and ends an open alert only on its recovery', async () => {
-    // A suppression does not reach far back.
-    now = Date.now() - 120_000
-    await addTca(`${CPU} tca_name cpu threshold 90`)
-    await cpu(95)
-    await addTca('tca_id cpu suppress_until 60')
-    expect(await cpu(95)).toBe('cpu unknown')
-    expect(await cpu(10, 95)).toBe('')
+  test('that is suppressed still fails, and a silence holds back its breaches and no others', async () => {
+    await addTca(`${CPU} tca_name cpu threshold 90 suppress_until 60`)
+    await addTca(`${CPU} tca_name cpu2 threshold 90`)
+    expect(await cpu(95)).toBe('cpu firing, cpu2 firing')
+    expect(await listSilenced()).toEqual(['cpu'])
+    expect(await listSilenced(Date.now() + 60_000)).toEqual([])
     await addTca('tca_id cpu suppress_until 0')
-    expect(await poll()).toBe('cpu firing')
+    expect(await listSilenced()).toEqual([])
   })
 
-  test('that was suppressed while the clock was ahead fires', async () => {
-    now = Date.now() - 120_000
+  test('that was suppressed while the clock was ahead is not silenced', async () => {
     await addTca(`${CPU} tca_name cpu threshold 90`)
     const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000)
     await addTca('tca_id cpu suppress_until 60').finally(() => clock.mockRestore())
     await addTca('tca_id cpu threshold 80')
     expect(await cpu(95)).toBe('cpu firing')
+    expect(await listSilenced()).toEqual([])
+    expect(await listSilenced(Date.now() + 86_400_000 - 30_000)).toEqual(['cpu'])
   })
 
   test('follows the filters once all of its channels are deleted', async () => {

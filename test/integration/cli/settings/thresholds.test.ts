@@ -76,6 +76,44 @@ test('a rule is added, shown, changed and deleted with the commands of NetQ', as
   expect((await netq(`show tca tca_id ${CPU}_1`)).err).toContain('UNKNOWN: there is no threshold rule')
 })
 
+describe('suppress_until', () => {
+  const listSilences = async () => JSON.parse((await netq('show silences json')).out).silences
+
+  test('is one silence, which a later one replaces, other changes keep, and 0 ends', async () => {
+    await netq(`add tca event_id ${CPU} tca_name cpu threshold 90 suppress_until 3600`)
+    await netq('set threshold cpu suppress_until 60')
+    await netq('set threshold cpu threshold 80')
+    const { suppressUntil } = await show('cpu')
+    expect(suppressUntil - Date.now() / 1000).toBeLessThanOrEqual(60)
+    expect(await listSilences()).toMatchObject([
+      { state: 'active', rule: { rule: 'cpu' }, until: suppressUntil, by: 'alice on 10.0.0.5' },
+    ])
+    expect(JSON.stringify(await readStored())).not.toContain('suppress')
+    await netq('set threshold cpu suppress_until 0')
+    expect(await listSilences()).toEqual([])
+  })
+
+  test.each([
+    ['cpu', 'del threshold cpu'],
+    [DISK, `del tca tca_id ${DISK}`],
+  ])('of %s ends with `%s`, and that of another rule stays', async (name, command) => {
+    await netq(`add tca event_id ${CPU} tca_name cpu threshold 90`)
+    await netq(`add tca event_id ${CPU} tca_name other threshold 90 suppress_until 60`)
+    await netq(`set threshold ${name} suppress_until 60`)
+    expect(await listSilences()).toHaveLength(2)
+    expect(await netq(command)).toMatchObject({ status: 0 })
+    expect(await listSilences()).toMatchObject([{ rule: { rule: 'other' } }])
+  })
+
+  test('is not stored if the rule is refused', async () => {
+    await netq(`add tca event_id ${CPU} tca_name cpu threshold 90`)
+    const taken = await netq(`add tca event_id ${CPU} tca_name cpu threshold 90 suppress_until 60`)
+    expect(taken).toMatchObject({ status: 1, err: expect.stringContaining('already') })
+    expect(await netq('set threshold cpu recovery 95 suppress_until 60')).toMatchObject({ status: 1 })
+    expect(await listSilences()).toEqual([])
+  })
+})
+
 test('every event ID makes a rule, and the older spellings stand for the current ones', async () => {
   for (const id of THRESHOLD_EVENT_IDS) {
     const threshold = ['TCA_SENSOR_STATE', 'TCA_DISK_READ_ONLY'].includes(id) ? '' : ' threshold 1.5'
