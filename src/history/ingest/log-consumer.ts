@@ -53,6 +53,8 @@ export class ChangeLogConsumer {
   private readonly reader = new LogReader()
   /** The master's last heartbeat that the history has reached. */
   private lastHeartbeat: number | undefined
+  /** True if that heartbeat was read after entries that are well ahead of it. */
+  private wasHeartbeatBehind = false
   /** After a rewind or a baseline, entries precede the end of the history although no clock was set back. */
   private isReplaying = false
 
@@ -150,17 +152,28 @@ export class ChangeLogConsumer {
         position = stored.id
       }
       recordHostMembership(db, clock.hasStepped ? db.readNewestEntries(placed.length).reverse() : placed)
-      // An unchanged heartbeat is no reading of the clock, and one from before a step is outdated.
-      const isReading = this.lastHeartbeat === undefined ? now > clock.until : now !== this.lastHeartbeat
-      if (isLastPage && isReading && !clock.hasStepped) clock.observe(now)
+      // A heartbeat from before a step is outdated.
+      if (isLastPage && !clock.hasStepped && this.isClockReading(now, clock.until)) clock.observe(now)
       const cursor = entries.at(-1)?.id ?? checkpoint.cursor
       db.metadata.setCheckpoint({ ...checkpoint, cursor, until: clock.until })
     })
     if (isLastPage) {
       this.lastHeartbeat = now
+      this.wasHeartbeatBehind = now < checkpoint.until - CLOCK_TOLERANCE_MS
       this.isReplaying = false
     }
     return clock.hasStepped
+  }
+
+  /** Returns true if a heartbeat shows the master's clock at present. */
+  private isClockReading(heartbeat: number, until: number): boolean {
+    const { lastHeartbeat } = this
+    if (lastHeartbeat === undefined) return heartbeat > until
+    if (heartbeat === lastHeartbeat) return false
+    if (heartbeat < lastHeartbeat || heartbeat >= until - CLOCK_TOLERANCE_MS) return true
+    // A new master takes writes before its first heartbeat, so a replica that catches up can get the old
+    // master's last one together with much later entries.
+    return this.wasHeartbeatBehind
   }
 
   private openClock(until: number, masterNow: number): HistoryClock {

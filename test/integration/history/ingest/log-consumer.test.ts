@@ -146,6 +146,23 @@ test('discards entries lost in a failover, and records their replacements once',
   expect(db.metadata.readGaps()).toEqual([])
 })
 
+test("the old master's last heartbeat, read after the new master's entries, is no step of the clock", async () => {
+  const push = await registerAgent('leaf01')
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const lostAt = Date.now() - 7000
+  await store.admin.hset(keys.cluster, 'marker-time', lostAt - 1000)
+  await consumer.step()
+  db.metadata.setCheckpoint({ ...db.metadata.readCheckpoint()!, until: lostAt })
+  await consumer.step()
+  const pushedAt = await push(put(9000))
+  await consumer.step()
+  await store.admin.hset(keys.cluster, 'marker-time', lostAt)
+  await consumer.step()
+  await catchUp(consumer)
+  expect(db.metadata.readGaps()).toEqual([])
+  expect(parseEntryTime(db.readNewestEntries(1)[0]!.id)).toBe(pushedAt)
+})
+
 test('records a gap and continues when the log was trimmed', async () => {
   const push = await registerAgent('leaf01')
   await push(put(1500))
