@@ -31,6 +31,8 @@ interface RunningQueue {
   stop(): Promise<void>
 }
 
+const isLog = (receiver: string): boolean => receiver === 'syslog' || receiver === 'syslog-server'
+
 /** Runs one queue per receiver, each in its own loop, so that a hung receiver does not block the others. */
 export class NotificationDispatcher {
   private readonly roster: DutyRoster
@@ -128,7 +130,7 @@ export class NotificationDispatcher {
 
   /** As with the network's events, syslog gets every one. */
   private isDamping(name: string): boolean {
-    return this.prefersAlerts && name !== 'syslog' && name !== 'syslog-server'
+    return this.prefersAlerts && !isLog(name)
   }
 
   status(): Record<string, ReceiverStatus> {
@@ -151,6 +153,7 @@ export class NotificationDispatcher {
       route: (event) => routeEvent(event, this.hooks.getSettings(), this.prefersAlerts).get(receiver.name),
       log,
       ...this.hooks,
+      awaitsRecoveries: !isLog(receiver.name),
       isDamping: () => this.isDamping(receiver.name),
       requireDuty: () => duty.requireTerm(current!.term),
       hasUntriedServer: () => duty.hasUntriedServer,

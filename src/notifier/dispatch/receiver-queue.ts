@@ -18,8 +18,8 @@ import type { NotifierStore } from '../store/notifier-store.ts'
 import { ClusterDamper, isTrackedByDamper } from './cluster-damper.ts'
 import { withConsoleLink } from './console-link.ts'
 import { type EventWithLineNumber, extractEvents } from './event-extraction.ts'
-import { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
+import { OpenFailures } from './open-failures.ts'
 import type { ReceiverRoute } from './routing.ts'
 
 const MAX_BATCH_SIZE = 500
@@ -51,6 +51,11 @@ export type EventRouter = (event: Event) => ReceiverRoute | undefined
 
 type EventPage = { events: EventWithLineNumber[]; end: ReceiverCursor; hasMore: boolean }
 
+interface RoutedEvent extends Notification, ReceiverRoute {
+  /** False if the event is neither sent nor recorded as silenced. */
+  readonly isAdmitted: boolean
+}
+
 export interface ReceiverQueueDeps {
   readonly integration: string
   readonly channel: Channel
@@ -65,6 +70,8 @@ export interface ReceiverQueueDeps {
    * Tries to get the store onto the servers' disks. Never rejects: an alert matters more than a duplicate.
    */
   flushStore(): Promise<void>
+  /** True if the receiver gets the recovery of each failure that it was sent; see `OpenFailures`. */
+  readonly awaitsRecoveries?: boolean
   /** True if the receiver gets the cluster's health as incidents, instead of every event. */
   isDamping?(): boolean
   getConsoleUrl?(): string | undefined
@@ -88,7 +95,6 @@ export class ReceiverQueue {
   private readonly deps: ReceiverQueueDeps
   private direct: Notification[] = []
   private readonly reader = new LogReader()
-  private readonly flapDetector = new FlapDetector()
   private readonly rateLimiter = new HostRateLimiter()
   /** The position processed so far. The store has `savedCursor`, which can lag. */
   private cursor: ReceiverCursor | undefined
@@ -99,6 +105,10 @@ export class ReceiverQueue {
   /** Loaded and saved with the cursor, and has seen exactly the events before it. */
   private damper = new ClusterDamper()
   private savedDamper = ''
+  /** Loaded and saved with the cursor, like the damper. */
+  private openFailures = new OpenFailures()
+  private savedOpenFailures = ''
+  private readonly openDirectFailures = new OpenFailures()
   /** Direct events are sent by any server, so their backlog is not stored. */
   private readonly directBacklog: Backlog | undefined
   private partialProblem: string | undefined
@@ -122,7 +132,7 @@ export class ReceiverQueue {
 
   /** Queues an event that bypasses the log, such as a write outage alarm. It is sent first, and only once. */
   enqueueDirect(event: Event): void {
-    const route = this.deps.route(event)
+    const route = this.route(event)
     if (!route) return
     const { filter, silenced } = route
     if (silenced) this.deps.record([this.toRecord({ event, filter }, 'silenced', 0)])
@@ -139,7 +149,9 @@ export class ReceiverQueue {
   }
 
   route(event: Event): ReceiverRoute | undefined {
-    return this.deps.route(event)
+    const direct = this.openDirectFailures.copy()
+    for (const queued of this.direct) this.remember(direct, queued)
+    return direct.findRoute(event) ?? this.openFailures.findRoute(event) ?? this.deps.route(event)
   }
 
   /** Lists the damper's due events that no silence holds. One that has outlasted a silence is dated now. */
@@ -226,6 +238,8 @@ export class ReceiverQueue {
     const tries = this.failures + 1
     const done = batch.slice(0, sent.accepted + (sent.refused ? 1 : 0))
     this.direct = this.direct.filter((notification) => !done.includes(notification))
+    for (const notification of done.slice(0, sent.accepted))
+      this.remember(this.openDirectFailures, notification)
     this.recordResult(sent)
     if (done.length === 0) return
     const records = done.map((notification, i) =>
@@ -248,7 +262,8 @@ export class ReceiverQueue {
 
   private async sendNextBatch(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
     if (!this.isReady) return false
-    if (!this.cursor) await Promise.all([this.loadBacklog(store), this.loadDamper(store)])
+    if (!this.cursor)
+      await Promise.all([this.loadBacklog(store), this.loadDamper(store), this.loadOpenFailures(store)])
     this.cursor ??= this.savedCursor =
       parseCursor(await store.cursor(this.integration)) ?? (await this.initCursor(store))
     await this.reportGap(store, this.cursor)
@@ -298,11 +313,20 @@ export class ReceiverQueue {
     this.damper = new ClusterDamper(this.savedDamper)
   }
 
+  private async loadOpenFailures(store: NotifierStore): Promise<void> {
+    this.savedOpenFailures = await store.backlog(`${this.integration} failures`)
+    this.openFailures = OpenFailures.parse(this.savedOpenFailures)
+  }
+
+  private remember(failures: OpenFailures, notification: Notification): void {
+    if (this.deps.awaitsRecoveries) failures.record(notification)
+  }
+
   /** Sends the next event that the damper releases. */
   private async sendHeld(store: NotifierStore, signal: AbortSignal): Promise<void> {
     const [event] = this.listReleased(this.damper, Date.now())
     if (!event) return
-    const route = this.deps.route(event)
+    const route = this.route(event)
     const records: DeliveryRecord[] = []
     if (route) {
       await this.advanceCursor(store, this.cursor!, [])
@@ -311,6 +335,7 @@ export class ReceiverQueue {
       const sent = await this.deliverOnDuty([notification], signal)
       this.recordResult(sent)
       if (sent.accepted === 0 && !sent.refused) return
+      if (!sent.refused) this.remember(this.openFailures, notification)
       if (!sent.held?.size)
         records.push(this.toRecord(notification, sent.refused ? 'refused' : 'sent', tries, sent.problem))
     }
@@ -385,21 +410,44 @@ export class ReceiverQueue {
     const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.log.readEntry(cursor.entry)
     const { entries, isLastPage } = await this.reader.read(store.log, cursor.entry)
     if (entries.length > 0) await this.deps.refreshSettings?.(store)
-    const events = partialEntry
-      ? this.selectEvents(extractEvents(partialEntry).filter(({ line }) => line > cursor.line))
-      : []
+    const failures = this.openFailures.copy()
+    const unread = partialEntry ? extractEvents(partialEntry).filter(({ line }) => line > cursor.line) : []
+    const events = this.selectEvents(unread, failures)
     let scanned = 0
     // Stop at one batch: an entry can have a thousand events, and unsent ones are processed again.
     for (; scanned < entries.length && events.length < MAX_BATCH_SIZE; scanned++)
-      events.push(...this.selectEvents(extractEvents(entries[scanned]!)))
+      events.push(...this.selectEvents(extractEvents(entries[scanned]!), failures))
     const end = toEntryEndCursor(entries[scanned - 1]?.id ?? cursor.entry)
     return { events, end, hasMore: scanned < entries.length || !isLastPage }
   }
 
-  private selectEvents(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
-    return this.flapDetector
-      .annotate(this.rateLimiter.limit(events))
-      .filter(({ event }) => this.deps.route(event) || (event.recovers && isTrackedByDamper(event)))
+  /** @param failures a copy, to which the failures among the events are added as if they were sent */
+  private selectEvents(
+    events: readonly EventWithLineNumber[],
+    failures: OpenFailures,
+  ): EventWithLineNumber[] {
+    return events.flatMap((entry) => {
+      const awaited = failures.findRoute(entry.event)
+      return (awaited ? [entry] : this.rateLimiter.limit([entry])).filter(({ event }) => {
+        const route = awaited ?? this.deps.route(event)
+        if (route && !route.silenced) this.remember(failures, { event, filter: route.filter })
+        return route || (event.recovers && isTrackedByDamper(event))
+      })
+    })
+  }
+
+  /** Works on copies of the queue's state, because sending can fail. */
+  private routeBatch(batch: readonly EventWithLineNumber[], isDamping: boolean): RoutedEvent[] {
+    const damper = new ClusterDamper(this.damper.serialize())
+    const failures = this.openFailures.copy()
+    return batch.map(({ event }) => {
+      const route = failures.findRoute(event) ?? this.deps.route(event)
+      // The damper also needs the recoveries that the receiver does not get.
+      const isAdmitted = damper.admit(event, isDamping, route?.silenced) && route !== undefined
+      const routed = { event: this.withLink(event), ...route! }
+      if (isAdmitted && !routed.silenced) this.remember(failures, routed)
+      return { ...routed, isAdmitted }
+    })
   }
 
   private async send(
@@ -410,15 +458,9 @@ export class ReceiverQueue {
   ): Promise<boolean> {
     const batch = events.slice(0, MAX_BATCH_SIZE)
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
-    const routes = batch.map(({ event }) => this.deps.route(event))
-    const routed = batch.map(({ event }, i) => ({ event: this.withLink(event), ...routes[i]! }))
-    // The damper also needs the recoveries that the receiver does not get. A copy decides: sending can fail.
-    const trial = new ClusterDamper(this.damper.serialize())
     const isDamping = this.deps.isDamping?.() === true
-    const admit = (damper: ClusterDamper, { event, silenced }: (typeof routed)[number]) =>
-      damper.admit(event, isDamping, silenced)
-    const admitted = new Set(routed.filter((entry, i) => admit(trial, entry) && routes[i]))
-    const outgoing = [...admitted].filter(({ silenced }) => !silenced)
+    const routed = this.routeBatch(batch, isDamping)
+    const outgoing = routed.filter(({ isAdmitted, silenced }) => isAdmitted && !silenced)
     if (outgoing.length > 0) await this.deps.flushStore()
     const sent: SendResult =
       outgoing.length === 0 ? { accepted: 0 } : await this.deliverOnDuty(outgoing, signal)
@@ -430,8 +472,10 @@ export class ReceiverQueue {
     const done = firstUnsent ? routed.findIndex(({ event }) => event === firstUnsent.event) : routed.length
     if (done === 0) return false
     const refused = sent.refused ? outgoing[sent.accepted] : undefined
-    for (const entry of routed.slice(0, done)) admit(this.damper, entry)
-    const settled = routed.slice(0, done).filter((entry) => admitted.has(entry) && !sent.held?.has(entry))
+    for (const { event, silenced } of routed.slice(0, done)) this.damper.admit(event, isDamping, silenced)
+    for (const notification of outgoing.slice(0, sent.accepted))
+      this.remember(this.openFailures, notification)
+    const settled = routed.slice(0, done).filter((entry) => entry.isAdmitted && !sent.held?.has(entry))
     const records = settled.map((entry) => {
       if (entry.silenced) return this.toRecord(entry, 'silenced', tries)
       if (entry.event !== refused?.event) return this.toRecord(entry, 'sent', tries)
@@ -494,6 +538,9 @@ export class ReceiverQueue {
     const damper = this.damper.serialize()
     if (damper !== this.savedDamper) await store.saveBacklog(`${this.integration} cluster`, damper)
     this.savedDamper = damper
+    const failures = this.openFailures.serialize()
+    if (failures !== this.savedOpenFailures) await store.saveBacklog(`${this.integration} failures`, failures)
+    this.savedOpenFailures = failures
     await store.saveCursor(this.integration, formatCursor(cursor), allRecords)
     this.cursor = this.savedCursor = cursor
   }

@@ -1,13 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createLog } from '../../../../src/base/platform/log.ts'
 import type { Channel, Event, Notification, SendResult } from '../../../../src/notifier/channel.ts'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { formatNotifierOverview, type NotifierOverview } from '../../../../src/notifier/config-overview.ts'
 import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/delivery-record-buffer.ts'
-import { FlapDetector } from '../../../../src/notifier/dispatch/flap-detector.ts'
 import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
 import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
@@ -15,7 +14,7 @@ import { parseStoredSettings } from '../../../../src/notifier/store/settings-syn
 import type { DeliveryRecord } from '../../../../src/protocol/alerts/notifications.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
-import { createChannelContext, startHttpReceiver } from '../../../support/notifier/receiver.ts'
+import { createChannelContext, notification, startHttpReceiver } from '../../../support/notifier/receiver.ts'
 import { startStore } from '../../../support/redis.ts'
 import { setReceivers } from '../../../support/setting-edits.ts'
 import { until } from '../../../support/until.ts'
@@ -76,6 +75,7 @@ function createQueue(
     record: (newRecords) => pendingRecords.add(newRecords),
     flushStore,
     isDamping: () => true,
+    awaitsRecoveries: true,
   })
 }
 
@@ -180,6 +180,74 @@ test('silenced events are recorded but not sent', async () => {
     'b sent',
     'a silenced',
   ])
+})
+
+const fresh = (...hosts: string[]) =>
+  store.writeObservations(
+    hosts.map((host) => ({ table: 'agent', host, key: host, row: { status: 'Fresh' } })),
+  )
+
+const silenced = { filter: 'default', silenced: true } as const
+
+/** Sends the failures of all hosts but `untold`. */
+const withholdRecoveries =
+  (route: ReturnType<EventRouter>): EventRouter =>
+  (event) =>
+    event.recovers || event.hostname === 'untold' ? route : toAll(event)
+
+describe.each([
+  ['a silence', withholdRecoveries(silenced)],
+  ['a filter or a severity', withholdRecoveries(undefined)],
+])('a recovery passes %s if the receiver got the failure', (_, route) => {
+  test('after a failover, and only once', async () => {
+    const { receiver, name } = await createFreshQueue()
+    await rotten('a', 'untold')
+    await stepUntil(createQueue(receiver, name, route), 'it fails', () => receiver.accepted.length > 0)
+    await fresh('untold', 'a')
+    await stepUntil(createQueue(receiver, name, route), 'it recovers', () => receiver.accepted.length > 1)
+    expect(receiver.accepted).toEqual(['a', 'a'])
+    expect(await store.backlog(`${name} failures`)).toBe('')
+  })
+
+  test('in the same batch, which is retried', async () => {
+    const { receiver, name } = await createFreshQueue()
+    receiver.respond = (all) =>
+      receiver.batchSizes.length === 1 ? { accepted: 0, problem: 'busy' } : { accepted: all.length }
+    await rotten('a', 'untold')
+    await fresh('untold', 'a')
+    await stepUntil(createQueue(receiver, name, route), 'both are sent', () => receiver.accepted.length > 0)
+    expect(receiver.accepted).toEqual(['a', 'a'])
+  })
+
+  test.each([true, false])('outside the log, if the failure was already sent: %s', async (isSent) => {
+    const { receiver, name } = await createFreshQueue()
+    const queue = createQueue(receiver, name, route)
+    const failures = ['a', 'untold'].map((hostname) => notification(0, { hostname, subject: hostname }).event)
+    for (const failure of failures) queue.enqueueDirect(failure)
+    if (isSent) await queue.flushDirect(neverAborted)
+    for (const failure of failures) queue.enqueueDirect({ ...failure, recovers: true })
+    await queue.flushDirect(neverAborted)
+    expect(receiver.accepted).toEqual(['a', 'a'])
+  })
+})
+
+test('a combined PagerDuty incident closes although one of its recoveries is silenced', async () => {
+  const fake = await startHttpReceiver()
+  onTestFinished(() => fake.close())
+  const integration = { type: 'pagerduty', severity: 'ERROR', api_integration_key: 'k' } as const
+  const channel = createChannel({ ...integration, name: 'burst', url: fake.url('/') }, createChannelContext())
+  const queue = createQueue(channel, 'burst', (event) =>
+    event.recovers && event.hostname === 'h7' ? silenced : toAll(event),
+  )
+  const hosts = Array.from({ length: 60 }, (_, n) => `h${n}`)
+  await queue.step(store, neverAborted)
+  await rotten(...hosts)
+  await stepUntil(queue, 'the incident is opened', () => fake.received.length > 0)
+  await fresh(...hosts)
+  await stepUntil(queue, 'a resolve is sent', () => fake.received.length > 1)
+  const [trigger, resolve] = fake.received.map(({ body }) => JSON.parse(body))
+  expect(trigger.payload.class).toBe('burst')
+  expect(resolve).toMatchObject({ event_action: 'resolve', dedup_key: trigger.dedup_key })
 })
 
 test('the queue advances through many irrelevant log entries', async () => {
@@ -323,9 +391,9 @@ test('a host that floods the log does not delay the events of other hosts', asyn
   const { log } = buildStoreKeys(redis.secrets.prefix)
   // Put all entries in one minute, regardless of the current time.
   const minute = Math.ceil(Date.now() / 60_000 + 1) * 60_000
-  const push = (at: number, host: string, times: number) => {
-    const lines = Array.from({ length: times }, () => `P\tlink\tswp1\t${row('down')}`).join('\n')
-    const before = Array.from({ length: times }, () => row('up')).join('\n')
+  const push = (at: number, host: string, times: number, [from, to] = ['up', 'down']) => {
+    const lines = Array.from({ length: times }, () => `P\tlink\tswp1\t${row(to)}`).join('\n')
+    const before = Array.from({ length: times }, () => row(from)).join('\n')
     return redis.admin.xadd(
       log,
       `${minute + at}-0`,
@@ -348,9 +416,15 @@ test('a host that floods the log does not delay the events of other hosts', asyn
   await stepUntil(queue, 'the other host is reported', () => receiver.accepted.includes('leaf01'))
   expect(events).toHaveLength(MAX_HOST_EVENTS_PER_MINUTE + 2)
   expect(events.at(-2)).toMatch(/^rogue ERROR AGENT: rogue: more than 2000 events within a minute/)
+  // Only the recovery of a failure that was sent passes the limit.
+  await push(11, 'rogue', 1000, ['down', 'up'])
+  await stepUntil(queue, 'the recovery is sent', () => events.length > MAX_HOST_EVENTS_PER_MINUTE + 2)
+  expect(events.slice(MAX_HOST_EVENTS_PER_MINUTE + 2)).toEqual([
+    expect.stringMatching(/^rogue INFO .* to up/),
+  ])
   // The limit resets in the next minute.
   await push(60_000, 'rogue', 1)
-  await stepUntil(queue, 'the host is reported again', () => events.length === MAX_HOST_EVENTS_PER_MINUTE + 3)
+  await stepUntil(queue, 'the host is reported again', () => events.length === MAX_HOST_EVENTS_PER_MINUTE + 4)
 })
 
 /** Publishes settings that have these integrations. */
@@ -375,18 +449,6 @@ test('a deleted and re-added receiver starts at the end of the log', async () =>
   const again = createQueue(receiver, name)
   await stepUntil(again, 'the later event is accepted', () => receiver.accepted.length > 1)
   expect(receiver.accepted).toEqual(['a', 'c'])
-})
-
-test('flap detection stays fast and caps the count for thousands of events', () => {
-  const entry = (n: number) => ({
-    line: n,
-    event: { id: `1-0.${n}`, time: 60_000, subject: 'Link leaf01 swp1', message: 'LINK' } as Event,
-  })
-  const begun = performance.now()
-  const marked = new FlapDetector().annotate(Array.from({ length: 50_000 }, (_, n) => entry(n)))
-  expect(marked[5]!.event.message).toBe('LINK (flapping: 6 changes within 60 s)')
-  expect(marked.at(-1)!.event.message).toBe('LINK (flapping: 100 changes or more within 60 s)')
-  expect(performance.now() - begun).toBeLessThan(10_000)
 })
 
 test('notifications sent during a write outage are recorded once, even after a restart', async () => {
@@ -536,32 +598,29 @@ test('a channel forgets what it has sent when its server stops being the master,
 })
 
 test.each([
-  ['every severity', toAll, ['ts02', 'a', 'ts02', 'b']],
-  ['no recoveries', (event: Event) => (event.recovers ? undefined : toAll(event)), ['ts02', 'a', 'b']],
-])(
-  'damps a flapping server across a retry and a failover, for a receiver of %s',
-  async (_, route, expected) => {
-    const { receiver, name } = await createFreshQueue()
-    const statuses = ['ok', 'unreachable', 'ok', 'unreachable', 'ok']
-    await store.writeObservations(
-      statuses.map((status) => ({ table: 'cluster', host: 'ts02', key: 'server ts02', row: { status } })),
-    )
-    await rotten('a')
-    receiver.respond = (all) =>
-      receiver.batchSizes.length === 1 ? { accepted: 0, problem: 'busy' } : { accepted: all.length }
-    await stepUntil(createQueue(receiver, name, route), 'the batch is sent', () =>
-      receiver.accepted.includes('a'),
-    )
-    expect(receiver.accepted).toEqual(['ts02', 'a'])
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 301_000, shouldAdvanceTime: true })
-    onTestFinished(() => void vi.useRealTimers())
-    await rotten('b')
-    await stepUntil(createQueue(receiver, name, route), 'the next is sent', () =>
-      receiver.accepted.includes('b'),
-    )
-    expect(receiver.accepted).toEqual(expected)
-  },
-)
+  ['every severity', toAll],
+  ['only errors', (event: Event) => (event.recovers ? undefined : toAll(event))],
+])('damps a flapping server across a retry and a failover, for a receiver of %s', async (_, route) => {
+  const { receiver, name } = await createFreshQueue()
+  const statuses = ['ok', 'unreachable', 'ok', 'unreachable', 'ok']
+  await store.writeObservations(
+    statuses.map((status) => ({ table: 'cluster', host: 'ts02', key: 'server ts02', row: { status } })),
+  )
+  await rotten('a')
+  receiver.respond = (all) =>
+    receiver.batchSizes.length === 1 ? { accepted: 0, problem: 'busy' } : { accepted: all.length }
+  await stepUntil(createQueue(receiver, name, route), 'the batch is sent', () =>
+    receiver.accepted.includes('a'),
+  )
+  expect(receiver.accepted).toEqual(['ts02', 'a'])
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 301_000, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  await rotten('b')
+  await stepUntil(createQueue(receiver, name, route), 'the next is sent', () =>
+    receiver.accepted.includes('b'),
+  )
+  expect(receiver.accepted).toEqual(['ts02', 'a', 'ts02', 'b'])
+})
 
 test('sends the failure of a server that outlasts its silence, also after a failover', async () => {
   const { receiver, name } = await createFreshQueue()
