@@ -230,7 +230,9 @@ netq-notifier:
       },
       severity: {
         type: codeList(SEVERITIES),
-        meaning: 'The lowest severity to send. PagerDuty and Alertmanager also get every recovery.',
+        fallback: '`INFO`; for PagerDuty, `ERROR`',
+        meaning: `The lowest severity to send. The recovery of a failure that was sent always follows. A
+          PagerDuty channel that has \`WARNING\` keeps it if you leave out this key.`,
       },
       ca: {
         fallback: "the system's and Node's CAs",

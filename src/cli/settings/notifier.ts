@@ -35,7 +35,7 @@ const INTEGRATION_HELP = {
   url: 'https:// or http:// URL without credentials',
   file: 'PEM file with the only CAs to trust; its content is stored on all servers (default: the system CAs)',
   severity: {
-    description: `${SEVERITIES.join(', ')}: minimum severity to send (default: INFO, all events)`,
+    description: `${SEVERITIES.join(', ')}: minimum severity to send (default: INFO; for PagerDuty, ERROR)`,
     choices: SEVERITIES,
   },
 }

@@ -13,6 +13,7 @@ import {
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { isJsonObject } from '../../base/text/parse/json.ts'
 import { listReceivers } from '../channels/index.ts'
+import { keepSeverities } from '../config/kept-severity.ts'
 import {
   type NotifierSections,
   type NotifierSettings,
@@ -114,13 +115,17 @@ export class NotifierSettingsSync {
     this.warnings = warnings
     const file = serializeSections(sections)
     // A missing or empty file counts as lost (e.g. to a full disk), not as a deletion of the settings.
-    const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
+    let action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
     if (action === 'agree') this.saveSyncedDigest(file)
+    const stored = JSON.parse(shared || '{}') as NotifierSections
+    const completed = serializeSections(keepSeverities(sections, stored))
+    // A file that lacks only a kept severity gets it from the store.
+    if (action === 'publish' && completed === shared) action = 'adopt'
     if (action === 'publish') {
       // A store that has lost its settings gets back those that this server has synchronized before.
       if (toDigest(file) !== localState.agreed)
-        await requireResolvedSecrets(localState.file, this.paths.netqConfig, JSON.parse(shared || '{}'))
-      await publish(file)
+        await requireResolvedSecrets(localState.file, this.paths.netqConfig, stored)
+      await publish(completed)
     }
     try {
       if (action === 'conflict') this.saveConflictingFile()

@@ -7,6 +7,7 @@ import { isHttpUrl } from '../../base/text/net/endpoint.ts'
 import { parseProxyUrl } from '../../base/text/net/proxy-url.ts'
 import { SEVERITIES, type Severity } from '../../protocol/alerts/notifications.ts'
 import { PEM_MEDIA_TYPE } from '../framework/configuration.ts'
+import { getDefaultSeverity } from './default-severity.ts'
 
 /** Output names that are not integrations. */
 const RESERVED_NAMES = ['ALL', 'None', 'syslog', 'syslog-server'] as const
@@ -20,7 +21,7 @@ export function integrationEntrySchema<Type extends string, Shape extends z.core
   const shape = {
     name: nameSchema(zod),
     type: zod.literal(type),
-    severity: severitySchema(zod),
+    severity: severitySchema(zod, getDefaultSeverity(type)),
     ...fields,
     ca: caSchema(zod).optional(),
     corrections: zod.boolean('`corrections` must be True or False').optional(),
@@ -38,14 +39,14 @@ function nameSchema({ string }: typeof z) {
     })
 }
 
-/** The minimum severity to send, case-insensitive. The default, INFO, sends everything. */
-function severitySchema({ string }: typeof z) {
+/** The minimum severity to send, case-insensitive. */
+function severitySchema({ string }: typeof z, fallback: Severity) {
   const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
   return string(message)
     .meta({ examples: SEVERITIES, description: 'the lowest severity to send' })
     .transform((text) => text.toUpperCase())
     .refine((text): text is Severity => SEVERITIES.some((known) => known === text), { error: message })
-    .default('INFO')
+    .default(fallback)
 }
 
 /** A required single-line string of up to 1,000 characters. */

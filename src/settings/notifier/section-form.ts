@@ -10,6 +10,7 @@ import {
   type SectionForm,
   toChoices,
 } from '../framework/section-form.ts'
+import { getDefaultSeverity } from './default-severity.ts'
 
 const PROXY: FieldForm = {
   label: 'Proxy',
@@ -97,7 +98,7 @@ export const channelsForm: SectionForm<Channel> = {
   describeFields: ({ type = '' }) => ({
     type: { label: 'Type', choices: toChoices(Object.keys(CHANNEL_FORMS), labelChannelType) },
     ...CHANNEL_FORMS[type]?.fields,
-    severity: { label: 'Severity', choices: LOWEST_SEVERITIES, default: 'INFO' },
+    severity: { label: 'Severity', choices: LOWEST_SEVERITIES, default: getDefaultSeverity(type) },
     ca: {
       label: 'Trusted CAs',
       help: "Certificates in PEM format. They replace the system's for this channel.",
@@ -109,7 +110,7 @@ export const channelsForm: SectionForm<Channel> = {
       isRare: true,
     },
   }),
-  describeRow({ type, severity = 'INFO', to, urls }) {
+  describeRow({ type, severity = getDefaultSeverity(type), to, urls }) {
     const receivers = to ?? urls
     return joinSentence(
       labelChannelType(type),

@@ -69,7 +69,7 @@ function describeFields(values: FormValues): FieldForms {
       help: `A hostname, a glob or a label${noun === 'host' ? '' : `, then a comma and the ${noun}`}. Empty means all.`,
       example,
     },
-    severity: { label: 'Severity', choices: toChoices(SEVERITIES), default: 'INFO' },
+    severity: { label: 'Severity', choices: toChoices(SEVERITIES), default: 'WARNING' },
     active: { label: 'Enabled', default: true },
     recovery: {
       label: `Recovery value${unit}`,

@@ -1,3 +1,4 @@
+import { keepSeverity } from '../../../notifier/config/kept-severity.ts'
 import {
   appendSilence,
   type RawNotifierSections,
@@ -75,7 +76,7 @@ function addIntegration(sections: RawNotifierSections, edit: Edit<'add-integrati
   }
   if (items[at]!.type !== type)
     throw new ApiError(apiErrors.create('of-another-type', { name, type: String(items[at]!.type) }))
-  items[at] = item
+  items[at] = keepSeverity(item, items[at])
   return commandResults.create('item-changed', { what: 'integration', name })
 }
 

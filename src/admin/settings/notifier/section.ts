@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { NotifierSection } from '../../../base/config/yaml-validation.ts'
+import { keepSeverity } from '../../../notifier/config/kept-severity.ts'
 import { parseNotifierSections, validateOutput } from '../../../notifier/config/parse.ts'
 import type { RawNotifierSections } from '../../../notifier/config/silence-edits.ts'
 import { parseReceiverNames, serializeSections } from '../../../notifier/store/settings-sync.ts'
@@ -93,11 +94,11 @@ export const channelsSection: Section<Fields> = {
   schema: shape['notifier-integrations'].unwrap().unwrap(),
   maxObjects: MAX_ENTRIES,
   read: (hash) => readEntries(hash, 'notifier-integrations'),
-  async normalize(entry, name) {
+  async normalize(entry, name, { before }) {
     const problem = splitMailServer({ ...entry })
     if (problem) refuse(problem, 'server')
     const { sections } = await parseNotifierSections(
-      JSON.stringify({ 'notifier-integrations': [entry] }),
+      JSON.stringify({ 'notifier-integrations': [keepSeverity(entry, before(channelsSection).get(name))] }),
       name,
     )
     return (sections['notifier-integrations'] as Fields[])[0]!

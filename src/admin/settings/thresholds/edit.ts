@@ -39,7 +39,7 @@ export function requireThresholdEvent(eventId: string): ThresholdEvent {
   )
 }
 
-/** Builds a new rule with NetQ's defaults. Throws ApiError if the request is invalid. */
+/** Builds a new rule with the defaults. Throws ApiError if the request is invalid. */
 export function createRule(
   base: NamedSettingRecord,
   event: ThresholdEvent,
@@ -56,7 +56,7 @@ export function createRule(
     eventId: event.id,
     hostname: '*',
     object: '*',
-    severity: 'INFO',
+    severity: 'WARNING',
     isActive: true,
     durationMs: 0,
     channels: [],

@@ -8,14 +8,17 @@ import { buildCoverageWarnings } from '../../../settings/thresholds/coverage.ts'
 import { OBJECT_KINDS } from '../../../settings/thresholds/events.ts'
 import { addThresholdRoute, deleteThresholdRoute } from '../../../settings/thresholds/routes.ts'
 import type { ThresholdRule } from '../../../settings/thresholds/schema.ts'
+import { readControlHash } from '../../../store/migrations/read.ts'
 import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames } from '../../../store/settings/read.ts'
 import { openLocalStore, replyWithCommandResults } from '../../core/forward-to-master.ts'
 import { checkHostPatterns, readAgents } from '../../core/host-patterns.ts'
 import { editSection } from '../framework/edit-loop.ts'
 import type { SettingsDeps } from '../framework/named-settings.ts'
+import { channelsSection } from '../notifier/section.ts'
 import { splitScope } from './edit.ts'
 import { addRule, deleteRule, updateRule } from './section.ts'
+import { listUnreachedChannels } from './unreached-channels.ts'
 
 /** Registers `netq add tca` and `netq del tca`. netqd answers `netq show tca`. */
 export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsDeps): void {
@@ -37,6 +40,7 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
       ...describeSaved(rule),
       ...selections,
       // The rule is saved, so a failed read must not fail the command.
+      ...(rule.isActive ? await describeUnreached(deps, rule).catch(() => []) : []),
       ...(rule.isActive ? await describeMatches(deps, rule).catch(() => []) : []),
     )
   })
@@ -60,6 +64,12 @@ function describeSaved({ name, channels, severity, isActive }: ThresholdRule): C
       ? commandResults.create('tca-routing', { name, channels, severity: severity.toLowerCase() })
       : commandResults.create('tca-inactive', { name }),
   ]
+}
+
+async function describeUnreached(deps: SettingsDeps, rule: ThresholdRule): Promise<CommandResult[]> {
+  const stored = await readControlHash(await openLocalStore(deps), channelsSection.hash)
+  const channels = listUnreachedChannels(rule, channelsSection.read(stored))
+  return channels.length > 0 ? [commandResults.create('tca-unreached', { name: rule.name, channels })] : []
 }
 
 async function describeMatches(deps: SettingsDeps, rule: ThresholdRule): Promise<CommandResult[]> {

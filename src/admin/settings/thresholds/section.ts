@@ -31,6 +31,7 @@ import {
 import { channelsSection } from '../notifier/section.ts'
 import { changeRule, createRule, rejectRule, requireThresholdEvent, type ThresholdRequest } from './edit.ts'
 import { planSilenceRemoval, withoutSilences, withSuppression } from './silences.ts'
+import { listUnreachedChannels } from './unreached-channels.ts'
 
 const describeNumber = (key: string, hint: string) => z.number(`\`${key}\` must be a number`).describe(hint)
 
@@ -100,6 +101,14 @@ export const thresholdsSection: Section<Entry> = {
         .map((one): Problem => [name, `it notifies the channel ${one}, which would not exist`, 'channels']),
     )
   },
+  listWarnings: ({ after, listChanged }) =>
+    listChanged(thresholdsSection).flatMap((name) => {
+      const entry = after(thresholdsSection).get(name)
+      if (!entry || entry.active === false) return []
+      const channels = listUnreachedChannels(entry, after(channelsSection))
+      if (channels.length === 0) return []
+      return commandResults.format(commandResults.create('tca-unreached', { name, channels }))
+    }),
   async write(context) {
     const changed = context.listChanged(thresholdsSection)
     const entries = context.after(thresholdsSection)

@@ -55,6 +55,11 @@ export const thresholdResults = {
     (f) =>
       `${f.channels.length > 0 ? `${f.name} notifies ${f.channels.join(', ')}` : `${f.name} has no channel, so the notifier's filters route its alerts`}, with severity ${f.severity}.`,
   ),
+  'tca-unreached': defineMessage(
+    { name: safeTextSchema, channels: textListSchema },
+    (f) =>
+      `The severity of ${f.name} is too low for ${f.channels.join(', ')}. To notify such a channel, raise the rule's severity, or name the channel in the rule.`,
+  ),
   'tca-matches': defineMessage(
     { count: numberFactSchema, noun: safeTextSchema, examples: textListSchema },
     (f) =>

@@ -42,6 +42,16 @@ test('a rule is added, changed, shown and deleted as the guide spells it', async
   })
 })
 
+test('a rule that follows the filters names the channels that its severity does not reach', async () => {
+  const pager = { name: 'oncall', type: 'pagerduty', api_integration_key: 'k' }
+  const text = JSON.stringify({ 'notifier-integrations': [pager] })
+  await store.handle.redis.hset(store.handle.keys.settings, 'text', text)
+  const add = async (options: string) => (await netq(`add threshold event_id ${CPU} ${options}`)).out
+  expect(await add('threshold 90')).toContain(`The severity of ${CPU}_1 is too low for oncall.`)
+  expect(await add('threshold 90 severity error')).not.toContain('too low')
+  expect(await add('threshold 90 channel oncall')).not.toContain('too low')
+})
+
 test('a rule is added, shown, changed and deleted with the commands of NetQ', async () => {
   const agent = await store.addAgent('leaf01')
   await agent.send('resources', Date.now(), { cpuPercent: 5, disks: [], services: [] })
@@ -123,7 +133,7 @@ test('every event ID makes a rule, and the older spellings stand for the current
   await netq('add tca event_id tca_hw_if_jabber_errors threshold 0')
   await netq('add tca event_id TCA_DOM_MODULE_TEMPERATURE_ALARM_LOWER tca_name cold threshold -5')
   expect(await show('TCA_LINK_FLAP_UPPER_2')).toMatchObject({ scope: { hostname: '*', ifname: '*' } })
-  expect(await show('TCA_HW_IF_JABBER_ERRORS_UPPER_2')).toMatchObject({ threshold: 0, severity: 'info' })
+  expect(await show('TCA_HW_IF_JABBER_ERRORS_UPPER_2')).toMatchObject({ threshold: 0, severity: 'warning' })
   expect(await show('cold')).toMatchObject({ threshold: -5, unit: '°C' })
 })
 

@@ -24,6 +24,7 @@ import {
   serializeSections,
 } from '../../../../src/notifier/store/settings-sync.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { pagerDutySeverityMigration } from '../../../../src/store/migrations/pagerduty-severity.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'
 import { configure } from '../../../support/setting-edits.ts'
@@ -103,6 +104,30 @@ describe('NotifierSettingsSync', () => {
     await sync(0)
     expect(servers.flatMap(({ keeper }) => keeper.errors)).toEqual([])
     expect(await readChannels()).toMatchObject([{ password }])
+  })
+
+  test('a PagerDuty channel of 0.5.0 keeps WARNING whenever its file returns, and a new one gets ERROR', async () => {
+    const toPager = (name: string) => `  - {name: ${name}, type: pagerduty, api_integration_key: k}\n`
+    const oldFile = `notifier-integrations:\n${toPager('old')}`
+    const keys = buildStoreKeys(redis.secrets.prefix)
+    const settle = async () => {
+      for (const server of [0, 1, 0, 1]) await sync(server)
+      expect(servers.flatMap(({ keeper }) => keeper.errors)).toEqual([])
+      return (await readChannels()).map(({ severity }) => severity)
+    }
+    write(0, oldFile)
+    await settle()
+    const stored = { settings: await redis.admin.hgetall(keys.settings), thresholds: {} }
+    await redis.admin.hset(keys.settings, pagerDutySeverityMigration.migrate(stored).settings!)
+    expect(await settle()).toEqual(['WARNING'])
+    expect(read(1)).toContain('severity: WARNING')
+    const { version } = await store.settings()
+    write(0, oldFile)
+    expect(await settle()).toEqual(['WARNING'])
+    expect((await store.settings()).version).toBe(version)
+    write(1, oldFile + toPager('new'))
+    expect(await settle()).toEqual(['WARNING', 'ERROR'])
+    for (const { paths } of servers) expect(readdirSync(dirname(paths.netqConfig))).toEqual(['netq.yml'])
   })
 
   test('propagates an edit and keeps the other sections and comments of the file', async () => {

@@ -76,7 +76,7 @@ describe('parseNotifierSections', () => {
         {
           name: 'pd',
           type: 'pagerduty',
-          severity: 'INFO',
+          severity: 'ERROR',
           api_access_key: '1234567890',
           api_integration_key: '9876543210',
           url: 'https://events.pagerduty.com/v2/enqueue',

@@ -39,6 +39,15 @@ describe('integrations', () => {
     )
   })
 
+  test.each([
+    ['warning', 'warning'],
+    ['CRITICAL', undefined],
+  ])('a PagerDuty channel with the severity %s, re-added without one, has %s', (severity, expected) => {
+    const pager = { ...slack, type: 'pagerduty', keys: { api_integration_key: 'k' } } as const
+    const sections = applyEdits({ ...pager, keys: { ...pager.keys, severity } }, pager)
+    expect(sections['notifier-integrations']![0]!.severity).toBe(expected)
+  })
+
   test('deleting an unset setting fails', () => {
     for (const [what, message] of [
       ['del-syslog', 'No syslog server is set. Nothing was changed'],
