@@ -20,7 +20,7 @@ const SETTING_QUERIES = [
   ...[
     ...['limits', 'channels', 'snapshot', 'blueprint', 'checks', 'suppression', 'api-token', 'enrollment'],
     ...['read-access', 'audit-syslog', 'backup-recipient', 'site', 'sso'],
-    ...['alert-severity', 'flap-hold', 'flow-learning', 'passive-loss', 'intent', 'tca', 'trace summary'],
+    ...['flow-learning', 'passive-loss', 'intent', 'tca', 'trace summary'],
     ...['labels', 'silences', 'credentials', 'devices'],
   ].map((name) => `show ${name}`),
   ...['retention', 'validation', 'probes', 'certificate'].map((name) => `config ts show ${name}`),

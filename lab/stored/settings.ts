@@ -52,7 +52,6 @@ const LAST_COMMANDS = [
   'config ts add certificate https.crt key https.key',
   'set audit-syslog 127.19.0.9 port 9 protocol tls ca https.crt server-name netq.example.net',
   'set probes on',
-  'del notifier alerts',
   'set enrollment token',
   'set read-access token',
   'add credential campus snmp-v2c community sesame-community',
@@ -62,8 +61,6 @@ const LAST_COMMANDS = [
   'add device 127.19.0.9 credential campus name sw1 port 16101 force',
   'add device 127.19.0.10 credential login driver eos name sw2 port 16102 force',
   'change begin upgrade-4711 nodes leaf02 comment ticket 4711',
-  'set alert-severity fixed',
-  'set flap-hold 6h',
   'set flow-learning on',
   'set passive-loss off',
 ]

@@ -184,15 +184,14 @@ const SECTIONS: readonly Section[] = [
       `^(config ts )?(set|show|list) (${SCALAR_SETTINGS.map(({ name }) => name).join('|')}) `,
     ),
     intro: `Each of these settings has one value for the whole cluster, and can be changed on any telemetry
-      server. The default also applies after an upgrade from a release without the setting.`,
+      server.`,
     summaryTable: table(
-      ['Setting', 'Command', 'Values', 'Default', 'On a new cluster'],
+      ['Setting', 'Command', 'Values', 'Default'],
       SCALAR_SETTINGS.map((setting) => [
         `[${setting.name}](../${setting.guide})`,
         code(setting.routes.set.auditName!),
         codeList(setting.values),
         code(setting.default),
-        code(setting.initial ?? setting.default),
       ]),
     ),
   },

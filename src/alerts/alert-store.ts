@@ -1,4 +1,3 @@
-import { parseDuration } from '../base/text/parse/time.ts'
 import type { PastFault } from '../notifier/fault-memory.ts'
 import { NotifierStore } from '../notifier/store/notifier-store.ts'
 import {
@@ -18,7 +17,6 @@ import {
   type OutageState,
 } from '../protocol/outages/outage.ts'
 import { type Acceptance, acceptanceSetting } from '../settings/acceptances/schema.ts'
-import { alertSeveritySetting, flapHoldSetting } from '../settings/alerts/schema.ts'
 import { formatClusterField } from '../store/client/keys.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { scanControlHash } from '../store/migrations/read.ts'
@@ -27,7 +25,6 @@ import type { ChangeLog } from '../store/read/log-reader.ts'
 import { readOutageState } from '../store/read/outages.ts'
 import { parseRestoreTime } from '../store/read/store-clock.ts'
 import { readNamedRecords } from '../store/settings/read.ts'
-import { readScalarSetting } from '../store/settings/scalar.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
@@ -147,14 +144,6 @@ export class AlertStore {
 
   readAcceptances(): Promise<Acceptance[]> {
     return readNamedRecords({ redis: this.redis, keys: this.keys }, acceptanceSetting)
-  }
-
-  async readPolicy(): Promise<{ readonly isSeverityByImpact: boolean; readonly flapHoldMs?: number }> {
-    const handle = { redis: this.redis, keys: this.keys }
-    return {
-      isSeverityByImpact: (await readScalarSetting(handle, alertSeveritySetting)) === 'impact',
-      flapHoldMs: parseDuration(await readScalarSetting(handle, flapHoldSetting)) ?? 0,
-    }
   }
 
   get log(): Pick<ChangeLog, 'readAfter'> {

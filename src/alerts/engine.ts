@@ -21,7 +21,7 @@ import { AlertTracker } from './tracker.ts'
 import { Watermarks } from './watermarks.ts'
 
 export type AlertEngineStore = Omit<AlertStore, 'notifier'> & {
-  readonly notifier: Pick<AlertStore['notifier'], 'isMaster' | 'hasAlertNotifications'>
+  readonly notifier: Pick<AlertStore['notifier'], 'isMaster'>
   /** Whether this server evaluates, in which case the store is the master's. By default, the master does. */
   readonly isOnDuty?: boolean
 }
@@ -156,8 +156,6 @@ export class AlertEngine {
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const acceptances = await store.readAcceptances()
-    const areNotificationsOn = await store.notifier.hasAlertNotifications()
-    const policy = await store.readPolicy()
     for (const { alertId, condition } of saved.state.conditions.values())
       if (condition.source === 'event' && acknowledged.has(alertId)) events.dismissRemoval(condition)
     const now = getTime()
@@ -172,8 +170,8 @@ export class AlertEngine {
     const hasAgent = (hostname: string) => events.hasAgent(hostname)
     tracker.step([events, ...this.deps.sources, toBriefSource(losses)], {
       now,
-      areNotificationsOn,
-      ...policy,
+      areNotificationsOn: true,
+      isSeverityByImpact: true,
       graph: this.graph,
       router: this.router,
       hasAgent,

@@ -361,8 +361,7 @@ export class Notifier {
     this.deps.logLevel(settings.logLevel)
     // If nothing evaluates alerts, the events are better than silence.
     const prefersAlerts =
-      (await store.hasAlertNotifications()) &&
-      (await store.isEvaluatingAlerts(health.writableSince, Date.now()))
+      !(await store.mayWithholdAlerts()) && (await store.isEvaluatingAlerts(health.writableSince, Date.now()))
     await this.dispatcher.applySettings(settings, prefersAlerts)
     this.hasReceivers = true
   }

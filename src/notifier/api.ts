@@ -103,7 +103,6 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
         ...readProxyWarnings(paths),
         ...listIdleRuleWarnings(settings, await local.reader().agents(), Date.now()),
       ],
-      alertNotifications: await store.hasAlertNotifications(),
     }
     return request.body?.json
       ? toRedactedOverview(overview)
@@ -134,7 +133,6 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     const explanation = explainRouting(
       event,
       await withSelectedHosts(await readNotifierSettings(store), () => local.reader().agents()),
-      await store.hasAlertNotifications(),
     )
     if (request.body?.json) return explanation
     return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))

@@ -37,8 +37,6 @@ export interface NotifierOverview {
   readonly drill?: true | undefined
   readonly status: NotifierStatus | undefined
   readonly settings: NotifierSettings
-  /** True if the integrations get alerts in place of the events about network faults. */
-  readonly alertNotifications?: boolean
   /** Each receiver's lag behind the change log, keyed by name. */
   readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
   /** The errors in the local netq.yml, one line each. */
@@ -83,9 +81,6 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   const sections = [
     `${formatState(overview)}\nLog level: ${logLevel}\n`,
     settings.consoleUrl ? `Console URL: ${settings.consoleUrl}\n` : '',
-    overview.alertNotifications
-      ? 'Alert notifications: on (one notification per alert, in place of network events)\n'
-      : 'Alert notifications: off (one notification per event). To turn them on: netq add notifier alerts\n',
     ...(running && status && now - status.updated > MAX_STATUS_AGE_MS
       ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
       : []),

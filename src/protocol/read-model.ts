@@ -169,7 +169,7 @@ export interface AlertOverview {
   /** The open and the recently resolved alerts, oldest first. */
   readonly alerts: readonly Alert[]
   /** Undefined in a history query. */
-  readonly live?: { readonly status: AlertingStatus | undefined; readonly areNotificationsOn: boolean }
+  readonly live?: { readonly status: AlertingStatus | undefined }
 }
 
 /** Read access to the network state, for queries. Methods reject if the store is unavailable. */

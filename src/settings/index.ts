@@ -8,7 +8,6 @@ export const SETTING_NAMES: readonly string[] = [
   'flow-learning',
   'passive-loss',
   'enrollment',
-  'alerts',
   'limits',
   'labels',
   'intent',

@@ -4,9 +4,6 @@ import { probesSetting } from './probes/schema.ts'
 import { flowLearningSetting } from './flow-learning/schema.ts'
 import { passiveLossSetting } from './passive-loss/schema.ts'
 import { enrollmentSetting } from './enrollment/schema.ts'
-import { alertNotificationsSetting } from './alerts/schema.ts'
-import { alertSeveritySetting } from './alerts/schema.ts'
-import { flapHoldSetting } from './alerts/schema.ts'
 
 export const scalarSettings = [
   readAccessSetting,
@@ -14,7 +11,4 @@ export const scalarSettings = [
   flowLearningSetting,
   passiveLossSetting,
   enrollmentSetting,
-  alertNotificationsSetting,
-  alertSeveritySetting,
-  flapHoldSetting,
 ]

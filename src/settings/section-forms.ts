@@ -5,7 +5,7 @@ import { settingForms } from './section-forms.generated.ts'
 const scalarForm: SectionForm = {
   key: 'settings',
   group: 'general',
-  title: 'Monitoring and alerts',
+  title: 'Monitoring',
   describeFields: () =>
     Object.fromEntries(SCALAR_SETTINGS.flatMap(({ name, form }) => (form ? [[name, form]] : []))),
 }

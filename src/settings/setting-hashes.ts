@@ -42,8 +42,7 @@ function isLimit({ field, text }: RecordWrite): boolean {
 
 function getScalarCommand(field: string): string {
   const { name, commands } = SCALAR_SETTINGS.find((setting) => setting.name === field)!
-  // The one setting without `set` and `show` is the notifier's.
-  return 'set' in commands ? `netq ${commands.showUsage ?? `show ${name}`}` : 'netq show channels'
+  return `netq ${commands.showUsage ?? `show ${name}`}`
 }
 
 const enrollmentTokenSchema = namedRecordSchema.extend({ until: z.int().optional() })

@@ -74,7 +74,7 @@ function defineTests() {
   it('replicates notifier settings to all servers with restricted file permissions', async () => {
     const webhook = `netq add channel webhook hook url ${receiver.url} secret '${SECRET}'`
     expect(await operator('ts02', webhook)).toContain('The change applies to all 3 servers')
-    await operator('ts02', 'netq del notifier alerts')
+    await operator('ts02', 'netq add filter links rule type Link output hook')
     await operator('ts02', "netq add filter 'no fans' rule type Fan output None")
     for (const { name } of SERVERS) {
       await until(`${name} shows both`, async () => {

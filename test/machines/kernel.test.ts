@@ -115,8 +115,8 @@ function defineTests() {
     const receiver = `require('node:http').createServer((q,a)=>{q.on('data',(d)=>require('node:fs').appendFileSync('/root/posted',d));q.on('end',()=>a.end())}).listen(8000,'127.0.0.1')`
     await machine.script(`systemd-run --unit=receiver /usr/lib/netq/node -e ${JSON.stringify(receiver)}`)
     const add = 'netq add channel webhook ops url http://127.0.0.1:8000/hook secret sixteen-letters-x'
-    expect(await machine.type('cumulus', 'netq del notifier alerts')).toMatchObject({ status: 0 })
-    expect(await machine.type('cumulus', add)).toMatchObject({ status: 0 })
+    for (const command of [add, 'netq add filter links rule type Link output ops'])
+      expect(await machine.type('cumulus', command)).toMatchObject({ status: 0 })
     await until(
       'the notifier has the receiver',
       async () => /ops/.test((await machine.type('cumulus', 'netq show channels')).out),

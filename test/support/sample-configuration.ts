@@ -14,7 +14,7 @@ export const toReference = (name: string) => `\${env:${name}}`
 /** Has an object of every section. */
 export const SAMPLE_CONFIGURATION = `settings:
   probes: off
-  flap-hold: 1h
+  flow-learning: on
 limits:
   history-days: 60
   history-days:route: 7

@@ -15,10 +15,11 @@ const IGNORED_KEYS = {
   '': ['notes'],
   // These depend on the time of the query, or on a running agent or notifier.
   'show agents': ['status', 'reason', 'skew'],
-  'show alerts': ['current'],
+  // The changelog lists `alertNotifications` as deleted.
+  'show alerts': ['current', 'alertNotifications'],
   'show outages': ['durationSeconds'],
   'show audit-syslog': ['behindSeconds', 'problem'],
-  'show channels': ['duties', 'behind'],
+  'show channels': ['duties', 'behind', 'alertNotifications'],
   'config ts show retention': ['bytes', 'bytesPerDay'],
   // A rule is suppressed for at most a year.
   'show tca': ['suppressUntil'],
@@ -45,7 +46,7 @@ const NOT_RESTORED = [
 ].map((name) => respell(`config ts show ${name}`))
 
 /** The changelog lists these settings as deleted. */
-const DELETED_COMMANDS = ['show clear-text', 'show store-access']
+const DELETED_COMMANDS = ['show clear-text', 'show store-access', 'show alert-severity', 'show flap-hold']
 
 /** Returns pairs of a command and a pattern for `toMatchObject`. */
 export function listExpectedAnswers({ tables, history, settings, alerts }, part: 'backup' | 'server') {

@@ -13,7 +13,7 @@ const OMITTED_CODES = ['as-of', 'changes', 'differences']
 /** These explain a result without casting doubt on it, so they are shown as plain text. */
 const REMARK_CODES = [
   ...['past-begins', 'past-kept', 'changes-lately', 'audit-lately', 'audit-by-server', 'failed-before'],
-  ...['alerts-unverified', 'alerts-not-sent', 'read-as-netql', 'not-asked'],
+  ...['alerts-unverified', 'read-as-netql', 'not-asked'],
   ...['no-blueprint', 'no-own-checks', 'no-optics', 'probes-off'],
 ]
 

@@ -114,9 +114,8 @@ export class GrayTestbed {
   private async startServer(): Promise<void> {
     this.cluster.getServer(SERVER.name).extras = ['netq-history', 'netq-notifier']
     await this.cluster.start()
-    // A run returns to each link within minutes, and every fault must page as a new one.
-    const disableFlapHold = () => expectSuccess(this.netq('set', 'flap-hold', 'off'))
-    await until('the server accepts settings', () => disableFlapHold().then(() => true))
+    const check = () => expectSuccess(this.netq('config', 'ts', 'check'))
+    await until('the server accepts settings', () => check().then(() => true))
     if (this.options.hasProbes) await turnProbesOn(this.netq)
   }
 }

@@ -3,9 +3,9 @@ import type { AlertEngineStore } from '../../../src/alerts/engine.ts'
 import type { AlertingStatus, AlertMember } from '../../../src/protocol/alerts/alert.ts'
 import type { MemoryStore } from './memory-store.ts'
 
-/** A fake of the alert engine's Redis, with the settings of a new cluster. */
+/** A fake of the alert engine's Redis. */
 export class MemoryAlertStore implements AlertEngineStore {
-  readonly notifier = { isMaster: async () => true, hasAlertNotifications: async () => true }
+  readonly notifier = { isMaster: async () => true }
   saved: AlertCheckpoint = {
     revision: '',
     cursor: '0-0',
@@ -21,7 +21,7 @@ export class MemoryAlertStore implements AlertEngineStore {
   async save(_previous: AlertCheckpoint, next: AlertCheckpoint, status: AlertingStatus): Promise<void> {
     this.saved = next
     const alerts = [...next.state.alerts.values()]
-    this.store.alertOverview = { alerts, live: { status, areNotificationsOn: true } }
+    this.store.alertOverview = { alerts, live: { status } }
   }
 
   listCheckMembers(selection: 'all' | 'accepted'): AlertMember[] {
@@ -35,7 +35,6 @@ export class MemoryAlertStore implements AlertEngineStore {
   readonly readRevision = async () => this.saved.revision
   readonly readStatus = async () => this.store.alertOverview.live?.status
   readonly readAcknowledged = async () => new Map()
-  readonly readPolicy = async () => ({ isSeverityByImpact: true })
   readonly readRestoreTime = async () => 0
   readonly readHosts = async () => this.store.hostnames
   readonly readRowKeys = async (table: string, host: string) => [...this.store.getTable(host, table).keys()]

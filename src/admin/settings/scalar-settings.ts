@@ -27,7 +27,6 @@ export function registerScalarSettingRoutes(server: FastifyInstance, deps: Maste
       ]
       return replyWithCommandResults(reply, body, ...results)
     })
-    if (!('show' in setting.commands)) continue
     serveRoute(server, setting.routes.show, async ({ body }, reply) =>
       replyFromLocalStore(deps, reply, body, await fetchView(deps)),
     )

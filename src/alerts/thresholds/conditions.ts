@@ -82,6 +82,5 @@ export function buildCondition(
     ...(event.object === 'interface' ? { interface: label } : {}),
     ...(rule.durationMs > 0 ? { forMs: rule.durationMs } : {}),
     ...(channels.length > 0 ? { channels } : {}),
-    ...(rule.isDefault ? {} : { alwaysNotify: true }),
   }
 }

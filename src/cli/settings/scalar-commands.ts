@@ -8,13 +8,6 @@ export function toScalarSettingCommands({
   commands,
   routes,
 }: ScalarSetting): AdminCommandSpecs {
-  if ('byValue' in commands)
-    return Object.fromEntries(
-      Object.entries(commands.byValue).map(([value, { verb, summary }]) => [
-        `${verb} ${commands.noun}`,
-        { summary, route: routes.set, body: () => ({ mode: value }) },
-      ]),
-    )
   return {
     [`set ${name} (${values.join('|')})`]: {
       summary: commands.set,

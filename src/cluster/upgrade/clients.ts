@@ -1,4 +1,4 @@
-/** Lists the agents and readers that an upgrade affects, by querying the installed release's CLI. */
+/** Lists the agents, readers and channels that an upgrade affects, by querying the installed release's CLI. */
 import { execFile } from 'node:child_process'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
@@ -20,6 +20,8 @@ export interface AffectedClients {
   readonly accounts: readonly string[]
   /** The addresses of clients that have queried without credentials. */
   readonly anonymousReaders: readonly string[]
+  /** The channels that get single events, or alerts with fixed severities. */
+  readonly channels: readonly string[]
 }
 
 interface AuditEntry {
@@ -32,17 +34,29 @@ interface AuditEntry {
 }
 
 export async function listAffectedClients(): Promise<AffectedClients> {
-  const [storeAccess, status, accounts, anonymousReaders] = await Promise.all([
+  const [storeAccess, status, accounts, anonymousReaders, channels] = await Promise.all([
     query<{ hostsWithoutLogin: string[] }>('config ts show store-access'),
     query<{ agents: { hostname: string; protocol?: number | null; device?: object }[] }>('show agents'),
     listAccountsWithoutGroup(),
     listAnonymousReaders(),
+    listAffectedChannels(),
   ])
   const oldAgents = (status.agents ?? [])
     .filter(({ protocol, device }) => !device && !isSupportedProtocol(protocol))
     .map(({ hostname }) => hostname)
   const hostsWithoutLogin = (storeAccess.hostsWithoutLogin ?? []).filter((host) => !oldAgents.includes(host))
-  return { hostsWithoutLogin, oldAgents, accounts, anonymousReaders }
+  return { hostsWithoutLogin, oldAgents, accounts, anonymousReaders, channels }
+}
+
+async function listAffectedChannels(): Promise<string[]> {
+  const [{ alertNotifications, settings }, { alertSeverity }] = await Promise.all([
+    query<{ alertNotifications: boolean; settings: { integrations: { name: string }[] } }>(
+      'config ts show notifier',
+    ),
+    query<{ alertSeverity: string }>('config ts show alert-severity'),
+  ])
+  if (alertNotifications === true && alertSeverity === 'impact') return []
+  return settings?.integrations.map(({ name }) => name) ?? []
 }
 
 async function listAnonymousReaders(): Promise<string[]> {

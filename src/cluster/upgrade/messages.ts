@@ -37,7 +37,7 @@ export function formatFileRefusal(errors: readonly string[]): string {
 
 /** Operators must act on every name, so no list is cut. */
 export function formatAffectedClients(clients: AffectedClients): string {
-  const { hostsWithoutLogin, oldAgents, accounts, anonymousReaders } = clients
+  const { hostsWithoutLogin, oldAgents, accounts, anonymousReaders, channels } = clients
   const section = (names: readonly string[], ...lines: string[]) => (names.length > 0 ? toText(lines) : '')
   return [
     section(
@@ -60,6 +60,11 @@ export function formatAffectedClients(clients: AffectedClients): string {
       anonymousReaders,
       `Clients that query without credentials: ${joinWithAnd(anonymousReaders)}`,
       '  Each will need a token: netq add api-token <name>',
+    ),
+    section(
+      channels,
+      `Channels whose notifications will change: ${joinWithAnd(channels)}`,
+      '  They will get one alert per fault, with a severity by its impact. Each must handle CRITICAL.',
     ),
   ].join('')
 }

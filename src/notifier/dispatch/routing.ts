@@ -25,7 +25,7 @@ export interface ReceiverRoute {
  * `None` drops the event, an empty output sends to syslog only, and a list or `ALL` sends to those
  * integrations and syslog. An integration gets nothing below its `severity`, except recoveries if it tracks
  * incidents. Silences use the event's time, so the result does not depend on when or where it is computed.
- * @param prefersAlerts true if integrations get alerts in place of the events about network faults
+ * @param prefersAlerts false while nothing evaluates alerts: integrations then get the network's events
  */
 export function routeEvent(
   event: Event,
@@ -97,17 +97,13 @@ export interface RoutingExplanation {
 }
 
 /** Implements `netq config ts notifier explain`. */
-export function explainRouting(
-  event: Event,
-  settings: NotifierSettings,
-  prefersAlerts = false,
-): RoutingExplanation {
-  const names = [...routeEvent(event, settings, prefersAlerts).keys()]
+export function explainRouting(event: Event, settings: NotifierSettings): RoutingExplanation {
+  const names = [...routeEvent(event, settings, true).keys()]
   const silence = findSilence(event, settings) ?? null
   const destinations = names.length === 0 ? 'nowhere' : names.join(', ')
   const lines = [
     `Event: ${event.type} on ${event.hostname || 'no host'}, ${event.severity}: ${event.message}`,
-    ...explainFilters(event, settings, prefersAlerts),
+    ...explainFilters(event, settings),
     silence === null
       ? `Sent to: ${destinations}`
       : `Sent to: nowhere, silenced by ${silence} (would be sent to: ${destinations})`,
@@ -115,7 +111,7 @@ export function explainRouting(
   return { sentTo: silence === null ? names : [], silence, lines }
 }
 
-function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts: boolean): string[] {
+function explainFilters(event: Event, settings: NotifierSettings): string[] {
   const lines: string[] = []
   let terminatedBy: string | undefined
   let matched = false
@@ -133,19 +129,14 @@ function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts:
     if (filter.terminateOnMatch) terminatedBy = filter.name
     const keys = Object.keys(filter.rule).join(', ') || 'empty rule'
     lines.push(`Filter ${filter.name}: matches (${keys}), ${formatOutput(filter)}`)
-    if (
-      prefersAlerts &&
-      filter.output === 'None' &&
-      filter.rule.type !== undefined &&
-      isReplacedByAlerts(event)
-    )
+    if (filter.output === 'None' && filter.rule.type !== undefined && isReplacedByAlerts(event))
       lines.push(
         '  this drops only the event, not the alert that covers it; to follow that, explain `type Alert`',
       )
     const hasIntegration = listFilterReceivers(filter, settings).some(
       (name) => !needsReplacedEvent(event, name, settings),
     )
-    if (prefersAlerts && hasIntegration && isReplacedForFilter(event, filter)) {
+    if (hasIntegration && isReplacedForFilter(event, filter)) {
       lines.push('  the channels get the alert that covers this event; to follow it, explain `type Alert`')
       continue
     }

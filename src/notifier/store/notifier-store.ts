@@ -11,10 +11,11 @@ import type { RawStreamEntry } from '../../protocol/core/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
 import { isMissingFunction } from '../../protocol/messages/write-errors.ts'
 import { type ScheduledValidation, validationSetting } from '../../settings/validations/schema.ts'
+import { isUnmigrated } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { previewMigration } from '../../store/migrations/read.ts'
-import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
+import { readAlertingStatus } from '../../store/read/alerts.ts'
 import { type AuditState, readAuditState } from '../../store/read/audit-log.ts'
 import { readDuties } from '../../store/read/duties.ts'
 import { ChangeLog } from '../../store/read/log-reader.ts'
@@ -96,14 +97,15 @@ export class NotifierStore {
     return first === undefined || isEntryBefore(id, first[0])
   }
 
-  /** Returns true if the integrations get alerts in place of the events about network faults. */
-  hasAlertNotifications(): Promise<boolean> {
-    return readAlertNotifications({ redis: this.redis, keys: this.keys })
-  }
-
   /** Returns the time without the recent jumps of this server's clock and the master's. */
   readSettledTime(): Promise<number> {
     return readSettledTime({ redis: this.redis, keys: this.keys }, toSettledTime(Date.now()))
+  }
+
+  /** Returns true until the migration, if a server of the last release would evaluate alerts and send none. */
+  async mayWithholdAlerts(): Promise<boolean> {
+    const [format, mode] = await this.redis.hmget(this.keys.cluster, 'format', 'alert-notifications')
+    return isUnmigrated(format) && mode !== 'on'
   }
 
   /** Returns true if the alert engine has reported recently, or could not have because writes were down. */

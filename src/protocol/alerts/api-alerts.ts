@@ -137,7 +137,7 @@ export const isSevere = ({ severity }: Pick<ApiAlert, 'severity'>): boolean =>
 
 /** These warnings cast no doubt on a result. Any other does, including one that a later release adds. */
 const HARMLESS_WARNING_CODES: ReadonlySet<string> = new Set([
-  ...['as-of', 'changes', 'changes-lately', 'past-begins', 'alerts-not-sent', 'alerts-unverified'],
+  ...['as-of', 'changes', 'changes-lately', 'past-begins', 'alerts-unverified'],
   ...['clocks-wrong', 'probes-off', 'no-blueprint', 'no-own-checks', 'config-ignored', 'unverified'],
   ...['accepted', 'suppressed', 'suppression-over', 'suppression-ended', 'baseline-empty', 'unseen'],
 ])

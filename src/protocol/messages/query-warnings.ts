@@ -540,9 +540,6 @@ export const queryWarnings = defineCatalog({
   'alerts-unverified': fixedMessage(
     'The history does not record whether alerts were being evaluated. To verify the network at that time: netq check all around <time>',
   ),
-  'alerts-not-sent': fixedMessage(
-    'Alert notifications are off, so the channels get single events. To send alerts: netq add notifier alerts',
-  ),
   'unknown-alert': defineMessage(
     { id: safeNameSchema },
     (f) =>

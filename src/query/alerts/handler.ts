@@ -69,14 +69,11 @@ export const alertsHandler = defineQuery(
     if (id !== undefined && !loaded.alerts.some((alert) => alert.id === id))
       warnings.push(queryWarnings.create('unknown-alert', { id: toPrintable(id).slice(0, 20) }))
     else if (alerts.length === 0) warnings.push(...(await explainEmptyList(loaded, params)))
-    if (live && !live.areNotificationsOn && alerts.some(({ state }) => state !== 'resolved'))
-      warnings.push(queryWarnings.create('alerts-not-sent'))
     if (args.json === true) {
       const { areProbesOff, isFlowLearningOff } = loaded.freshness?.health ?? {}
       const content = {
         ...(args.count === true ? { count: alerts.length } : { alerts: alerts.map(toAlertJson) }),
         evaluation: live?.status ? toEvaluationJson(live.status, at) : null,
-        alertNotifications: live?.areNotificationsOn ?? null,
         probesOn: areProbesOff === undefined || !live ? null : !areProbesOff,
         flowLearningOn: isFlowLearningOff === undefined || !live ? null : !isFlowLearningOff,
       }

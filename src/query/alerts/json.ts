@@ -165,10 +165,6 @@ export const ALERTS_SCHEMA: ResultSchema = {
         }),
       ),
     },
-    alertNotifications: {
-      ...orNull(booleanSchema),
-      description: 'true if alerts are sent to the channels; null for an earlier time',
-    },
     probesOn: {
       ...orNull(booleanSchema),
       description: 'false if no probes verify the checks of reachability; null for an earlier time',

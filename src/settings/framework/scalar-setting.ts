@@ -8,22 +8,18 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
   /** The keyword in `netq set|show <name>`, and the field of the hash `c:cluster`. */
   readonly name: Name
   readonly values: readonly V[]
-  /** The value until one is stored, and so after an upgrade. */
+  /** The value until an operator sets one. */
   readonly default: NoInfer<V>
-  /** The value that a new cluster stores, if it differs from the default. */
-  readonly initial?: NoInfer<V>
   /** Replaces a stored value that only a later release knows. If absent, the default does. */
   readonly fallback?: NoInfer<V>
-  /** The help of `set` and `show`, or of one command `netq <verb> <noun>` per value. */
-  readonly commands:
-    | {
-        readonly set: string
-        readonly show: string
-        readonly example: NoInfer<V>
-        /** Replaces `show <name>`, if that is a query. */
-        readonly showUsage?: string
-      }
-    | { readonly noun: string; readonly byValue: Record<NoInfer<V>, { verb: string; summary: string }> }
+  /** The help of `set` and `show`. */
+  readonly commands: {
+    readonly set: string
+    readonly show: string
+    readonly example: NoInfer<V>
+    /** Replaces `show <name>`, if that is a query. */
+    readonly showUsage?: string
+  }
   /** Its label and help in the console, which has the settings whose `restore` is `adopt`. */
   readonly form?: FieldForm
   /** The page that explains the setting, relative to `docs/`. */
@@ -60,8 +56,7 @@ export function defineScalarSetting<const V extends string, const Name extends s
   const set: SetRoute<V> = {
     path: `/v1/${name}/set`,
     role: 'administrator',
-    auditName: nameSetCommand(declaration),
-    selectAuditName: (body) => nameSetCommand(declaration, decode(body)),
+    auditName: `netq set ${name}`,
     schema: (z) => z.preprocess(decode, z.literal(values)),
     invalid: invalidCode
       ? ({ code: invalidCode, facts: {} } as ErrorValue)
@@ -69,14 +64,4 @@ export function defineScalarSetting<const V extends string, const Name extends s
   }
   const show: AdminRoute = { path: `/v1/${name}/show`, role: 'reader' }
   return { ...declaration, routes: { set, show } }
-}
-
-/** Returns the command that sets `value`, or without one, a name for all the commands that set a value. */
-function nameSetCommand<V extends string>(
-  { name, commands, values }: ScalarSettingDeclaration<V, string>,
-  value?: V,
-): string {
-  if ('set' in commands) return `netq set ${name}`
-  const verbs = (value === undefined ? values : [value]).map((item) => commands.byValue[item]!.verb)
-  return `netq ${verbs.join('|')} ${commands.noun}`
 }

@@ -6,7 +6,6 @@ import { MAX_DOCUMENT_BYTES } from '../../protocol/stats/samples.ts'
 import { LIMIT_DEFINITIONS } from '../../protocol/values/limits.ts'
 import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import { listRestoreItems, type RestoreItem } from '../../settings/restore-rules.ts'
-import { SCALAR_SETTINGS } from '../../settings/scalar-settings.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'
@@ -61,7 +60,7 @@ const LUA_MODULES = [
 ]
 
 function formatRestoreItem({ key, rule, scalar }: RestoreItem): string {
-  const values = scalar && { field: scalar.name, default: scalar.default, initial: scalar.initial ?? '' }
+  const values = scalar && { field: scalar.name, default: scalar.default }
   const fields = Object.entries({ key, rule, ...values }).map(([name, text]) => `${name} = '${text}'`)
   return `{ ${fields.join(', ')} }`
 }
@@ -73,9 +72,6 @@ export function buildLuaLibrary(prefix: string): string {
   const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
   const tableNames = tables.map(({ name }) => `'${name}'`)
   const documentLimits = Object.entries(MAX_DOCUMENT_BYTES).map(([kind, bytes]) => `${kind} = ${bytes}`)
-  const scalarSettings = SCALAR_SETTINGS.map(
-    ({ name, initial = '' }) => `{ field = '${name}', initial = '${initial}' }`,
-  )
   const values: Readonly<Record<string, string>> = {
     PREFIX: prefix,
     PROTOCOL: String(PROTOCOL_VERSION),
@@ -87,7 +83,6 @@ export function buildLuaLibrary(prefix: string): string {
     FORMAT: STORE_FORMAT_VERSION,
     EVENTS: eventTables.join(', '),
     DOCUMENT_BYTES: documentLimits.join(', '),
-    SCALAR_SETTINGS: scalarSettings.join(', '),
     RESTORE_ITEMS: listRestoreItems().map(formatRestoreItem).join(', '),
     DEFAULT_HOSTNAMES: DEFAULT_HOSTNAMES.join(' '),
     TABLES: tableNames.join(', '),

@@ -2,8 +2,6 @@
 
 -- The version of the key layout (store/migrations).
 local FORMAT_VERSION = '@FORMAT@'
--- The field and initial value of each setting in settings/scalar-settings.ts.
-local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...
 -- The master's heartbeat, sent by its cts-auth every second. It proves that the master is writable, and lets
@@ -106,10 +104,6 @@ local function set_cluster(_, args)
   local fields = call('HMGET', CONTROL .. 'cluster', 'id', 'generation', 'former')
   if fields[1] == args[1] and fields[2] and tonumber(args[2]) < tonumber(fields[2]) then
     return redis.error_reply('STALE the cluster configuration was changed concurrently and is now at generation ' .. fields[2])
-  end
-  -- Every release sets the ID, if only to '', so a store without one is new. Others keep the defaults.
-  for _, setting in ipairs(fields[1] and {} or SCALAR_SETTINGS) do
-    if setting.initial ~= '' then call('HSETNX', CONTROL .. 'cluster', setting.field, setting.initial) end
   end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))

@@ -1,7 +1,7 @@
 -- What a restore (restore.lua) does with the settings.
 
--- The key and rule of each item in settings/restore-rules.ts. A scalar setting also has its field,
--- its default, and the value of a new cluster, which is empty for none.
+-- The key and rule of each item in settings/restore-rules.ts. A scalar setting also has its field and
+-- its default.
 local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
 
 -- Returns the rules of whole keys. The agents' data has none, and neither has a key of a later release.
@@ -61,10 +61,8 @@ local function discard_drill(id)
   local cluster = CONTROL .. 'cluster'
   for _, item in ipairs(RESTORE_ITEMS) do
     if item.rule == 'adopt' and item.field then
-      local key = '@PREFIX@' .. item.key
-      call('HDEL', key, item.field, item.field .. '-chosen')
-      if item.initial ~= '' then call('HSET', key, item.field, item.initial) end
-      call('HSET', STAGED .. item.key, item.field, item.initial ~= '' and item.initial or item.default)
+      call('HDEL', '@PREFIX@' .. item.key, item.field, item.field .. '-chosen')
+      call('HSET', STAGED .. item.key, item.field, item.default)
     end
   end
   for _, host in ipairs(call('HKEYS', OWNERS)) do

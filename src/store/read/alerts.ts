@@ -7,11 +7,9 @@ import {
   type StoredAlert,
   withAcknowledgment,
 } from '../../protocol/alerts/alert.ts'
-import { alertNotificationsSetting } from '../../settings/alerts/schema.ts'
 import { formatClusterField } from '../client/keys.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanControlHash } from '../migrations/read.ts'
-import { readScalarSetting } from '../settings/scalar.ts'
 
 /** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
 const SCAN_COUNT = 10_000
@@ -74,9 +72,4 @@ export async function readCheckMembers(
 export async function readAlertingStatus({ redis, keys }: StoreHandle): Promise<AlertingStatus | undefined> {
   const text = await redis.hget(keys.alerting, 'status')
   return text === null ? undefined : (JSON.parse(text) as AlertingStatus)
-}
-
-/** Returns true if the integrations get alerts in place of the events about network faults. */
-export async function readAlertNotifications(store: StoreHandle): Promise<boolean> {
-  return (await readScalarSetting(store, alertNotificationsSetting)) === 'on'
 }

@@ -31,7 +31,7 @@ import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { readControlField } from '../migrations/read.ts'
 import { readUnacceptedHosts } from './acceptance.ts'
-import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
+import { readAlertingStatus, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
 import type { IndexSource } from './key-index.ts'
 import { assignLabelsCached, readStoredLabels } from './labels.ts'
@@ -196,12 +196,8 @@ export class LocalStoreReader implements StoreReader {
 
   async alerts(): Promise<AlertOverview> {
     const store = await this.getHandle()
-    const [alerts, status, areNotificationsOn] = await Promise.all([
-      readAlerts(store),
-      readAlertingStatus(store),
-      readAlertNotifications(store),
-    ])
-    return { alerts, live: { status, areNotificationsOn } }
+    const [alerts, status] = await Promise.all([readAlerts(store), readAlertingStatus(store)])
+    return { alerts, live: { status } }
   }
 
   async statsEnd(): Promise<number | undefined> {

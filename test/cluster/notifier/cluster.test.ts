@@ -43,13 +43,16 @@ function startCluster(size: 1 | 3 = 3): Promise<void> {
 const config = (name: string, ...words: string[]) => cluster.netq(name, 'config', 'ts', ...words)
 const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
 
-/** Adds a webhook that gets each network event, as on an upgraded cluster. */
 async function addWebhook(name: string): Promise<void> {
-  expect((await cluster.netq(name, 'show', 'channels')).out).toContain('Alert notifications: on')
-  expect(await cluster.netq(name, 'del', 'notifier', 'alerts')).toMatchObject({ status: 0, err: '' })
   const words = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
   expect(await cluster.netq(name, ...words)).toMatchObject({ status: 0, err: '' })
   await waitForConfigText(receiver.url)
+}
+
+async function sendLinkEvents(name: string): Promise<void> {
+  const words = ['add', 'filter', 'links', 'rule', 'type', 'Link', 'output', 'hook']
+  expect(await cluster.netq(name, ...words)).toMatchObject({ status: 0, err: '' })
+  await waitForConfigText('links')
 }
 
 /** Waits until every server's netq.yml contains the text. */
@@ -79,13 +82,6 @@ async function waitForBaseline(servers: readonly string[]): Promise<void> {
     redis.disconnect()
   }
 }
-
-const shows = (name: string, state: string) =>
-  until(`${name} is shown as ${state}`, async () => {
-    const { out, err } = await cluster.netq('ts01', 'leaf01', 'show', 'interfaces', name)
-    if (!new RegExp(`${name} .* ${state} `).test(out)) throw new Error(out + err)
-    return true
-  })
 
 const waitForEvent = (what: string, pattern: RegExp) =>
   until(what, () => receiver.events.some(({ message }) => pattern.test(message)))
@@ -154,6 +150,7 @@ describe('notifier in a cluster', () => {
   test('loses none of 1,000 events when the master is killed, and repeats at most one batch', async () => {
     await startCluster()
     await addWebhook('ts02')
+    await sendLinkEvents('ts02')
     await waitForBaseline(cluster.addresses)
     nodes = await FakeNodes.start(cluster, 10, 100)
     const wanted = new Set<string>()
@@ -231,9 +228,10 @@ describe('notifier in a cluster', () => {
     await expectCaFileReplicated()
   })
 
-  test('recovers from a failing receiver, and supports silences, explain, test and flap detection', async () => {
+  test('recovers from a failing receiver, and supports silences, explain and test', async () => {
     await startCluster(1)
     await addWebhook('ts01')
+    await sendLinkEvents('ts01')
     nodes = await FakeNodes.start(cluster, 2, 3)
     receiver.answer = () => 503
     const [first, second] = nodes.nodes as [FakeNodes['nodes'][0], FakeNodes['nodes'][0]]
@@ -243,7 +241,7 @@ describe('notifier in a cluster', () => {
       /LINK: leaf01 swp1: state changed/.test(readFileIfExists(log) ?? ''),
     )
     expect(readFileSync(log, 'utf8')).toMatch(
-      /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}\+00:00 \S+ netq-notifier\[\d+\]: ERROR: filter#default: LINK: leaf01 swp1: /m,
+      /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}\+00:00 \S+ netq-notifier\[\d+\]: ERROR: filter#links: LINK: leaf01 swp1: /m,
     )
     await until('the failure is shown', async () => {
       const { out } = await cluster.netq('ts01', 'show', 'channels')
@@ -290,21 +288,16 @@ describe('notifier in a cluster', () => {
     ])
     expect((await cluster.netq('ts01', 'test', 'channel', 'nobody')).err).toContain('Unknown channel nobody')
 
-    for (let i = 0; i < 3; i++) {
-      first.set(2, 'down')
-      await shows('swp3', 'down')
-      first.set(2, 'up')
-      await shows('swp3', 'up')
-    }
-    await waitForEvent('flapping is reported', /^LINK: leaf01 swp3: .*\(flapping: \d changes within 60 s\)/)
+    await cluster.netq('ts01', 'silence', 'leaf01', 'for', '1h')
+    first.set(0, 'up')
+    await waitForEvent('the recovery passes the silence', /^LINK: leaf01 swp1: .* to up/)
     const { out } = await cluster.netq('ts01', 'leaf01', 'show', 'notifications')
-    expect(out).toMatch(/^\d+s +hook +default +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
+    expect(out).toMatch(/^\d+s +hook +links +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
   })
 
   test('does not page for a renamed host, and links its next alert to the console', async () => {
     await startCluster(1)
     await cluster.startHistory()
-    await cluster.netq('ts01', 'set', 'alert-severity', 'fixed')
     await cluster.netq('ts01', 'add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
     expect(
       await cluster.netq('ts01', 'add', 'notifier', 'console-url', 'https://netq.example.net'),

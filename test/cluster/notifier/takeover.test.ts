@@ -32,7 +32,6 @@ beforeAll(async () => {
     server.startsNetqdOnDemand = false
   }
   await Promise.all([receiver.start(), cluster.form()])
-  await netq('set alert-severity fixed')
   await cluster.netq('ts01', 'add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
   nodes = await FakeNodes.start(cluster, 4, 2)
   await waitForOutput('show channels', /^hook .* (nothing sent yet|ok, last sent)/m)

@@ -69,15 +69,15 @@ it('writes through REST only with the new scope, and audits it without secrets',
   await until('netqd serves', async () => (await send('GET', '')).status === 200)
   for (const other of [reader, operator]) {
     expect((await send('GET', '', undefined, other)).status).toBe(403)
-    expect((await send('PUT', '/settings/flap-hold', '"6h"', other)).status).toBe(403)
+    expect((await send('PUT', '/settings/flow-learning', '"off"', other)).status).toBe(403)
   }
-  expect((await send('PUT', '/settings/flap-hold?dryrun=true', '"6h"')).status).toBe(400)
-  expect(JSON.parse((await send('PUT', '/settings/flap-hold', '"6h"')).body).changes).toEqual([
+  expect((await send('PUT', '/settings/flow-learning?dryrun=true', '"off"')).status).toBe(400)
+  expect(JSON.parse((await send('PUT', '/settings/flow-learning', '"off"')).body).changes).toEqual([
     {
       action: 'change',
       section: 'settings',
-      name: 'flap-hold',
-      fields: [{ key: '', before: '1h', after: '6h' }],
+      name: 'flow-learning',
+      fields: [{ key: '', before: 'on', after: 'off' }],
     },
   ])
   expect((await send('PUT', '/credentials/new', '{"type":"snmp-v2c","community":"sesame"}')).status).toBe(200)
@@ -88,7 +88,7 @@ it('writes through REST only with the new scope, and audits it without secrets',
   expect(JSON.parse((await send('POST', '?prune=true', body)).body).changes).toEqual([])
   const readAudit = async () => (await netq('ts01', 'show audit')).out
   await until('the audit log has it', async () => (await readAudit()).includes('do=delete what=credentials'))
-  expect(await readAudit()).toMatch(/ ci .*netq apply .*name=flap-hold value=6h/)
+  expect(await readAudit()).toMatch(/ ci .*netq apply .*name=flow-learning value=off/)
   await until('it names the objects', async () =>
     /ci .*action=delete section=credentials names=new/.test(await readAudit()),
   )

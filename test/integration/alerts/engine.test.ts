@@ -34,7 +34,6 @@ beforeAll(async () => {
 afterAll(() => redis.stop())
 beforeEach(async () => {
   await redis.admin.flushall()
-  await redis.admin.hset(handle.keys.cluster, 'alert-notifications', 'on')
   await configure('')
   now = Date.now()
   sequenceNumbers = new Map()

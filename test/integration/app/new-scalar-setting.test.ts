@@ -27,8 +27,7 @@ async function loadWithNewSetting() {
       name: 'night-mode',
       restore: 'adopt',
       values: ['dim', 'dark', 'off'],
-      default: 'off',
-      initial: 'dim',
+      default: 'dim',
       commands: { set: 'Set the night mode', show: 'Show the night mode', example: 'dark' },
       guide: 'guides/console.md',
     }),
@@ -81,7 +80,7 @@ async function netq(line: string) {
 it('one declaration gives a setting its commands, routes, access rule, audit entries and storage', async () => {
   const show = async () => (await netq('show night-mode')).output
   await until(
-    'a new store has the initial value',
+    'a new store has the default',
     async () => (await show()) === 'The night-mode setting is dim.\n',
   )
   expect((await netq('help night-mode')).output).toContain('netq set night-mode (dim|dark|off) [json]')

@@ -135,6 +135,8 @@ describe('the lists of the upgrade check', () => {
           { hostname: 'switch', protocol: 22 },
         ],
       },
+      '*notifier*': { alertNotifications: true, settings: { integrations: [{ name: 'oncall' }] } },
+      '*alert-severity*': { alertSeverity: 'fixed' },
       '*harden*': { code: 'anonymous-reader', facts: { address: '192.0.2.9' } },
       '*audit*now*': { audit: Array(2000).fill(toLogin('root')) },
       '*audit*2027-01-15T08:00:00.000Z*': {
@@ -154,7 +156,7 @@ describe('the lists of the upgrade check', () => {
     onTestFinished(() => void vi.unstubAllEnvs())
   }
 
-  it('name the agents and readers that need a step, also if the upgrade passes', async () => {
+  it('name the agents, readers and channels that need a step, also if the upgrade passes', async () => {
     installCli()
     write(paths.redisSocket, '')
     const { isRefused, text } = await checkUpgrade(paths, false)
@@ -164,6 +166,7 @@ describe('the lists of the upgrade check', () => {
       'Agents older than 0.5.0: old01',
       '  sudo adduser nobody netq-reader',
       'Clients that query without credentials: 192.0.2.9',
+      'Channels whose notifications will change: oncall',
     ])
   })
 

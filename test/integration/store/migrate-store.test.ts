@@ -24,7 +24,15 @@ const SNAPSHOT = { name: 'before', created: 1, by: 'alice', time: 1 }
 const CONDITION = { source: 'check', item: { testId: 'bgp\tSessions', hostname: 'leaf01', subject: 'swp51' } }
 /** Each hash that the migration changes. The recordings in test/fixtures/stored have whole stores. */
 const FORMAT_1 = {
-  cluster: { id: '', format: '1', probes: 'on', 'alert-severity': 'impact' },
+  cluster: {
+    id: '',
+    format: '1',
+    probes: 'on',
+    'alert-notifications': 'off',
+    'alert-severity': 'impact',
+    'flap-hold': '6h',
+    'flap-hold-chosen': '1',
+  },
   moments: { before: JSON.stringify(SNAPSHOT) },
   enrolment: { choice: 'token', 'choice-chosen': '1' },
   'enrolment-tokens': { digest: '{"name":"rack7"}' },
@@ -35,8 +43,9 @@ const FORMAT_1 = {
 }
 const FORMAT_2 = {
   cluster: {
-    ...FORMAT_1.cluster,
+    id: '',
     format: '2',
+    probes: 'on',
     'probes-chosen': '1',
     enrollment: 'token',
     'enrollment-chosen': '1',

@@ -107,7 +107,7 @@ const healthyCluster: ClusterView = {
 
 /** An in-memory StoreReader that records the hosts whose rows were requested. */
 export class FakeReader implements StoreReader {
-  alertOverview: AlertOverview = { alerts: [], live: { status: undefined, areNotificationsOn: true } }
+  alertOverview: AlertOverview = { alerts: [], live: { status: undefined } }
   baselineRows: BaselineRows = new Map()
   readonly requestedHosts: string[] = []
   pendingAgents: readonly PendingAgent[] = []

@@ -28,7 +28,7 @@ const findMark = (page, step, name) =>
 it('writes every kind of object through the forms that the schema describes', async () => {
   const { page, errors } = await openSettings()
   for (const [tab, button, fields] of [
-    ['Monitoring and alerts', 'Edit Hold for recurring faults', { '': '1h' }],
+    ['Monitoring', 'Edit Passive loss detection', { '': 'off' }],
     ['Limits', 'Edit Nodes in the cluster', { '': '77' }],
     ['Limits', 'Add limit for one table', { name: 'history-days:route', '': '7' }],
     ['Delivery', 'Edit Log level', { '': 'debug' }],
@@ -59,7 +59,7 @@ it('writes every kind of object through the forms that the schema describes', as
     await page.getByText(/^(Added|Saved) /).waitFor()
   }
   expect(await exportJson()).toMatchObject({
-    settings: { 'flap-hold': '1h' },
+    settings: { 'passive-loss': 'off' },
     limits: { hosts: 77, 'history-days:route': 7 },
     notifier: { log_level: 'debug' },
     profiles: { acme: { cpu: [{ percent: '1.3.6.1.4.1.9.1' }] } },

@@ -157,7 +157,6 @@ beforeAll(async () => {
   writeFileSync(blueprint, 'graph g { "agent1":"swp1" -- "agent1":"swp2" }')
   enrollmentToken = (await run('ts01', 'add enrollment-token rack7')).trim()
   for (const line of [
-    'set alert-severity fixed',
     'add snapshot before',
     `add blueprint ${blueprint}`,
     'set enrollment token',

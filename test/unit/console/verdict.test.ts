@@ -37,7 +37,6 @@ test.each([
   ['nothing is wrong', {}],
   ['an alert is resolved', withAlert({ state: 'resolved' })],
   ['a telemetry server is degraded', { cluster: { data: { state: 'degraded' as const }, ageMs: 0 } }],
-  ['alert notifications are off', withNote('alerts-not-sent')],
   ['a node ignores a configuration file', withNote('config-ignored')],
 ])('the network is healthy if %s', (_, inputs) => {
   expect(evaluate(inputs)).toEqual({

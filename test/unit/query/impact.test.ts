@@ -31,7 +31,7 @@ interface Scenario extends Pick<QueryDataSources, 'alertMembers'> {
 async function assess({ leaf01 = IDLE, time = NOW, alerts = [], alertMembers }: Scenario = {}) {
   const reader = leafSpine().reader()
   const status = { time: NOW, checks: [], problems: [] }
-  reader.alertOverview = { alerts, live: { status, areNotificationsOn: true } }
+  reader.alertOverview = { alerts, live: { status } }
   const interfaces = { leaf01: buildInterfaceSample(time, leaf01), leaf02: buildInterfaceSample(NOW, IDLE) }
   const sources = { samples: createFakeSamples({ interfaces }), alertMembers }
   const { body, exit, warnings } = await show(REQUEST, reader, NOW, undefined, [], undefined, sources)

@@ -76,7 +76,7 @@ class FakeFabric {
       agent(name, { seen: this.rotten.includes(name) ? NOW - HOUR : at }),
     )
     const store = new FakeReader(agents, this.tables, { ...healthy, markerTime: at })
-    const live = { status: this.status, areNotificationsOn: true }
+    const live = { status: this.status }
     store.alertOverview = { alerts: this.alerts, live }
     const scan = store.scan.bind(store)
     store.scan = (...args) => {

@@ -136,7 +136,7 @@ async function describeSampleQueries(): Promise<string[]> {
     {
       alertOverview: {
         alerts: [createAlert('1', NOW)],
-        live: { status: createAlertingStatus(NOW), areNotificationsOn: true },
+        live: { status: createAlertingStatus(NOW) },
       },
       scheduled: [{ ...validation, result }],
       notifications: async () => [{ ...notification, event: { ...event, message: 'up', subject: 'swp1' } }],

@@ -349,6 +349,5 @@ function createNotifierStore(now: number): object {
         failingSince: now,
       },
     ],
-    hasAlertNotifications: async () => true,
   }
 }

@@ -169,7 +169,7 @@ it('words each row as a sentence', () => {
   const sample = parse(SAMPLE_CONFIGURATION)
   const rows = listSections(schema, { ...sample, thresholds }).flatMap(listRows)
   expect(Object.fromEntries(rows.map(({ name, text, value }) => [name, value ?? text]))).toMatchObject({
-    'flap-hold': '1 hour',
+    'flow-learning': 'On',
     hosts: '5,000 (default)',
     'history-days:route': '7',
     'web-to-db': 'role=leaf must reach 10.0.0.9, db* port 5432.',
@@ -186,7 +186,7 @@ it('words each row as a sentence', () => {
 describe('the setup', () => {
   const fresh = { status: 'Fresh' }
   const done = {
-    configuration: { channels: [{ name: 'chat' }], settings: { probes: 'on', 'flow-learning': 'on' } },
+    configuration: { channels: [{ name: 'chat' }], settings: { probes: 'on', 'flow-learning': 'On' } },
     agents: [fresh, fresh, fresh, fresh],
     cluster: { formed: true, state: 'in order', servers: [{}, {}, {}] },
   }

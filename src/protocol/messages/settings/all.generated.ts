@@ -2,7 +2,6 @@
 import { readAccessErrors } from './read-access.ts'
 import { probeErrors } from './probes.ts'
 import { enrollmentErrors } from './enrollment.ts'
-import { alertSettingErrors } from './alerts.ts'
 import { limitErrors } from './limits.ts'
 import { labelErrors } from './labels.ts'
 import { intentErrors } from './intent.ts'
@@ -21,7 +20,6 @@ import { ssoErrors } from './sso.ts'
 import { readAccessResults } from './read-access.ts'
 import { probeResults } from './probes.ts'
 import { enrollmentResults } from './enrollment.ts'
-import { alertSettingResults } from './alerts.ts'
 import { limitResults } from './limits.ts'
 import { labelResults } from './labels.ts'
 import { intentResults } from './intent.ts'
@@ -42,7 +40,6 @@ export const settingErrors = {
   ...readAccessErrors,
   ...probeErrors,
   ...enrollmentErrors,
-  ...alertSettingErrors,
   ...limitErrors,
   ...labelErrors,
   ...intentErrors,
@@ -64,7 +61,6 @@ export const settingResults = {
   ...readAccessResults,
   ...probeResults,
   ...enrollmentResults,
-  ...alertSettingResults,
   ...limitResults,
   ...labelResults,
   ...intentResults,

@@ -37,7 +37,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
     'add credential campus snmp-v2c community public',
     addDevice,
     'set probes on',
-    'set alert-severity fixed',
+    'set flow-learning on',
     'config ts backup',
   ])
     await run('ts01', line)
@@ -86,7 +86,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   expect([pager.connections(), packets]).toEqual([0, 0])
 
   expect(await run('ts02', `${restore} ${withKey} yes`)).toContain(
-    'probes (from off to on), alert-severity (from impact to fixed)',
+    'probes (from off to on), flow-learning (from off to on)',
   )
   await until('the channel and the device are contacted', () => pager.connections() > 0 && packets > 0)
 

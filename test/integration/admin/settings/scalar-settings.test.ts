@@ -36,12 +36,6 @@ const CASES = [
     invalid: 'bad-choice',
     values: { open: ['enrolment-set'], token: ['enrolment-set'], approve: ['enrolment-set'] },
   },
-  ...Object.entries({ add: 'on', del: 'off' }).map(([verb, value]) => ({
-    name: 'alert-notifications',
-    usage: `${verb} notifier alerts`,
-    invalid: 'bad-alert-notifications',
-    values: { [value]: [`alert-notifications-${value}`] },
-  })),
 ]
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -103,7 +97,7 @@ it.each(CASES)('$usage is stored through the master', async ({ name, usage, inva
   }
   expect((await post(path, { mode: 'other' })).json().code).toBe(invalid)
   expect(SCALAR_SETTINGS.find((setting) => setting.name === name).routes.set.auditName).toBe(
-    `netq ${usage.replace(/ \(.*/, '').replace(/add|del/, 'add|del')}`,
+    `netq ${usage.replace(/ \(.*/, '')}`,
   )
 })
 

@@ -116,7 +116,6 @@ describe('a rule', () => {
         hostname: 'leaf01',
         since,
         channels: ['noc'],
-        alwaysNotify: true,
         message: 'leaf01: CPU utilization rose to 90.04%, above the threshold of 90%',
       },
     ])
@@ -285,11 +284,10 @@ describe('of overlapping rules', () => {
     expect(await cpu(80)).toBe('all firing, one pending')
   })
 
-  test("an operator's rule beats a default rule, which does not always notify", async () => {
+  test("an operator's rule beats a default rule", async () => {
     const disk = { name: '/dev/sda1', mountPoint: '/', totalBytes: 100, usedBytes: 97, percent: 97 }
     const fill = () => send(15, [1], () => agent.send('resources', now, { disks: [disk], services: [] }))
     expect(await fill()).toBe('TCA_DISK_UTILIZATION_UPPER_DEFAULT pending')
-    expect([...open.values()][0]).not.toHaveProperty('alwaysNotify')
     await addTca('event_id TCA_DISK_UTILIZATION_UPPER tca_name mine threshold 80')
     expect(await fill()).toBe('mine firing')
     expect(listMessages()).toEqual([

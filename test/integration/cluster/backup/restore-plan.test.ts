@@ -117,8 +117,7 @@ function sampleKey({ key, type }: (typeof STORED_KEYS)[number]): Sample {
 }
 
 function sampleScalar(item: RestoreItem): Sample {
-  const { name, values, initial } = item.scalar!
-  const here = initial ?? item.scalar!.default
+  const { name, values, default: here } = item.scalar!
   const sides = { here, saved: values.find((value) => value !== here)! }
   return {
     item,
@@ -178,7 +177,7 @@ describe('settings', () => {
   test('a new cluster adopts every one, except for access control', async () => {
     await fill(backup, 'saved')
     const settings = ITEMS.filter(({ rule }) => rule === 'adopt').map(({ name }) => name)
-    expect(settings).toEqual(expect.arrayContaining(['probes', 'alert-severity', 'blueprint', 'tca']))
+    expect(settings).toEqual(expect.arrayContaining(['probes', 'passive-loss', 'blueprint', 'tca']))
     expect(await listByAction('data', 'adopted')).toEqual(expect.arrayContaining(settings))
     expect(await listByAction('settings', 'never')).toEqual(
       expect.arrayContaining([
@@ -226,11 +225,11 @@ describe('settings', () => {
   })
 
   test('a choice that release 0.3.0 left unmarked is kept', async () => {
-    await store.admin.hset(keys.cluster, 'probes', 'on', 'alert-severity', 'fixed', 'format', 1)
+    await store.admin.hset(keys.cluster, 'probes', 'on', 'passive-loss', 'off', 'format', 1)
     await migrateStore(store.admin, prefix, store.secrets.secretsKey)
-    expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'alert-severity']))
+    expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'passive-loss']))
     await restore()
-    expect(await store.admin.hmget(keys.cluster, 'probes', 'alert-severity')).toEqual(['on', 'fixed'])
+    expect(await store.admin.hmget(keys.cluster, 'probes', 'passive-loss')).toEqual(['on', 'off'])
   })
 
   test('a choice that came with a backup is kept by the next restore', async () => {

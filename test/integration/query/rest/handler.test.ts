@@ -84,7 +84,7 @@ const reader = Object.assign(
     ]),
     alertOverview: {
       alerts: [createAlert('1', NOW)],
-      live: { status: createAlertingStatus(NOW), areNotificationsOn: true },
+      live: { status: createAlertingStatus(NOW) },
     },
     scheduled: [{ name: 'peering', check: 'bgp', every: HOUR }],
   },

@@ -86,7 +86,7 @@ beforeEach(async () => {
 })
 
 it('stores every kind of object as its own commands do, and shows no secret', async () => {
-  expect(firstOutput).toContain('~ settings flap-hold: 2d -> 1h\n+ limits history-days: 60\n')
+  expect(firstOutput).toContain('~ settings flow-learning: off -> on\n+ limits history-days: 60\n')
   expect(firstOutput).toContain('+ credentials lab\n    type: snmp-v2c\n    community: (hidden)\n')
   expect(firstOutput + JSON.stringify(await exportNow())).not.toContain('sesame')
   expect(JSON.stringify(await readStoredConfiguration(handle))).not.toContain('sesame')
@@ -158,9 +158,32 @@ it('resets a default threshold that is deleted', async () => {
   expect(await read()).toMatchObject({ isActive: true, isDefault: true })
 })
 
+it('an old export leaves a PagerDuty channel at WARNING, and warns of a rule that it takes away', async () => {
+  const toChannel = (keys: string) => `{type: pagerduty, api_integration_key: k, ${keys}}`
+  await apply(`channels: [${toChannel('name: old, severity: WARNING')}]`)
+  const output = await apply(`channels: [${toChannel('name: old')}, ${toChannel('name: new')}]
+thresholds:
+  low: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 90, severity: INFO}
+  plain: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 90}`)
+  expect(output).toContain('The severity of low is too low for old, new.')
+  expect(output).toContain('The severity of plain is too low for new.')
+  const { channels, thresholds } = await exportNow()
+  expect(channels.find(({ name }) => name === 'old').severity).toBe('WARNING')
+  expect(thresholds.plain.severity).toBe('WARNING')
+})
+
+it.each(['alert-notifications: on', 'alert-severity: impact', 'flap-hold: 2d'])(
+  'refuses the deleted setting %s',
+  async (line) => {
+    await expect(apply(`settings:\n  probes: on\n  ${line}`)).rejects.toThrow(
+      /line 3: settings [a-z-]+: this setting no longer exists\. Remove it from the file/,
+    )
+  },
+)
+
 it.each([
   ['an edit', () => apply('limits: {hosts: 9}')],
-  ['a changed value', () => apply('settings: {flap-hold: 6h}')],
+  ['a changed value', () => apply('settings: {passive-loss: off}')],
   ['an agent that takes the name', () => handle.redis.sadd(handle.keys.hosts, 'sw3')],
 ])('writes nothing after %s since the plan', async (_, interfere) => {
   const planned = await plan({

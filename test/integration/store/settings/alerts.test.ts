@@ -1,18 +1,15 @@
-import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { LocalRestoreStaging, stageBackupForRestore } from '../../../../src/cluster/backup/restore-staging.ts'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { readAlertNotifications, readAlerts } from '../../../../src/store/read/alerts.ts'
+import { readAlerts } from '../../../../src/store/read/alerts.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { createAlert } from '../../../support/query/sample-alerts.ts'
 import { startStore } from '../../../support/redis.ts'
-import { setScalar } from '../../../support/setting-edits.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
 let store: Store
 
 const toHandle = ({ admin, secrets }: Store) => ({ redis: admin, keys: buildStoreKeys(secrets.prefix) })
 const initialize = ({ admin, address }: Store) => admin.call('FCALL', 'netq_cluster', 0, '', 0, address)
-const isOn = () => readAlertNotifications(toHandle(store))
 
 beforeEach(async () => {
   store = await startStore()
@@ -20,30 +17,16 @@ beforeEach(async () => {
 })
 afterEach(() => store.stop())
 
-it('alert notifications are on in a new store, and stay off in that of an older release', async () => {
-  expect(await isOn()).toBe(true)
-  await store.admin.hdel(toHandle(store).keys.cluster, 'alert-notifications')
-  await initialize(store)
-  expect(await isOn()).toBe(false)
-  await setScalar(store.admin, 'alert-notifications', 'on')
-  expect(await isOn()).toBe(true)
-})
-
-it("a restore adopts the backup's alert notifications, unless an operator has chosen", async () => {
-  const backup = await startStore()
-  onTestFinished(() => backup.stop())
-  const restore = async () => {
-    const to = new LocalRestoreStaging(store.admin, store.secrets.prefix, false)
-    await stageBackupForRestore({ from: backup.admin, prefix: backup.secrets.prefix, to, id: 'r' })
-    await store.admin.call('FCALL', 'netq_restore', 0, 'swap', 'r', 'backup.gz')
-    return isOn()
+it('the last release may withhold alerts, until the migration', async () => {
+  const notifier = await store.notifier()
+  const mayWithhold = async (fields: Record<string, string>) => {
+    await store.admin.hset(toHandle(store).keys.cluster, fields)
+    return notifier.mayWithholdAlerts()
   }
-  await backup.admin.hdel(toHandle(backup).keys.cluster, 'alert-notifications')
-  expect(await restore()).toBe(false)
-  await setScalar(backup.admin, 'alert-notifications', 'on')
-  expect(await restore()).toBe(true)
-  await setScalar(store.admin, 'alert-notifications', 'off')
-  expect(await restore()).toBe(false)
+  expect(await notifier.mayWithholdAlerts()).toBe(false)
+  expect(await mayWithhold({ format: '1' })).toBe(true)
+  expect(await mayWithhold({ 'alert-notifications': 'off' })).toBe(true)
+  expect(await mayWithhold({ 'alert-notifications': 'on' })).toBe(false)
 })
 
 it('only a firing alert can be acknowledged, and each change is logged', async () => {

@@ -36,7 +36,7 @@ async function route(event, filter, prefersAlerts = true) {
   return [...routeEvent(event, settings, prefersAlerts).keys()].join(' ')
 }
 
-test('without alert notifications, an event goes where it always did', async () => {
+test('while nothing evaluates alerts, the channels get a network event', async () => {
   expect(await route(linkDown, '', false)).toBe('syslog chat pager')
 })
 
@@ -51,7 +51,7 @@ test.each([
     'output: [chat]',
     'pager',
   ],
-])('with alert notifications, %s', async (_, event, filter, expected) => {
+])('while alerts are evaluated, %s', async (_, event, filter, expected) => {
   expect(await route(event, filter)).toBe(expected)
 })
 
@@ -78,7 +78,5 @@ test('a host that floods the log does not lose the alert about it', () => {
 test('explain says that a None filter on an event type leaves the alert', async () => {
   const text = `${INTEGRATIONS}notifier-filters: [{name: f, rule: {type: Link}, output: [None]}]`
   const { settings } = await parseNotifierSections(text, 'netq.yml')
-  const explain = (prefersAlerts) => explainRouting(linkDown, settings, prefersAlerts).lines.join('\n')
-  expect(explain(true)).toContain('drops only the event, not the alert')
-  expect(explain(false)).not.toContain('alert')
+  expect(explainRouting(linkDown, settings).lines.join('\n')).toContain('drops only the event, not the alert')
 })

@@ -129,14 +129,17 @@ describe('explainRouting', () => {
   it('explains each filter and lists the receivers', async () => {
     const settings = await withFilters(
       'name: drop, rule: {hostname: "spine-.*"}, output: [None]',
-      'name: bgp, rule: {type: BgpSession}, output: [chat], terminate_on_match: False',
+      'name: bgp, rule: {type: Alert}, output: [chat], terminate_on_match: False',
       'name: bad, rule: {severity: CRITICAL}, output: [pd]',
       'name: default, output: [ALL]',
       'name: late, output: [ALL]',
     )
-    const { lines, ...forPrograms } = explainRouting(notification(0, bgp).event, settings)
+    const { lines, ...forPrograms } = explainRouting(
+      notification(0, { ...bgp, type: 'Alert' }).event,
+      settings,
+    )
     expect(lines).toEqual([
-      'Event: BgpSession on leaf-01, WARNING: BGP: leaf-01 swp51: session state changed from established to failed',
+      'Event: Alert on leaf-01, WARNING: BGP: leaf-01 swp51: session state changed from established to failed',
       'Filter drop: no match (hostname "leaf-01" does not match spine-.*)',
       'Filter bgp: matches (type), output chat; matching continues',
       'Filter bad: no match (severity WARNING is below CRITICAL)',
@@ -181,7 +184,7 @@ describe('arbitrary events', () => {
     })
     fc.assert(
       fc.property(anything, (event) => {
-        const names = [...routeEvent(event, settings).keys()]
+        const names = [...routeEvent(event, settings, true).keys()]
         expect(names[0]).toBe('syslog')
         expect(explainRouting(event, settings).lines.at(-1)).toBe(`Sent to: ${names.join(', ')}`)
       }),

@@ -49,9 +49,8 @@ const ALERTS: readonly Alert[] = [
 function createStore(
   alerts = ALERTS,
   status: AlertingStatus | null = createAlertingStatus(NOW - 2000),
-  areNotificationsOn = true,
 ): FakeReader {
-  const alertOverview = { alerts, live: { status: status ?? undefined, areNotificationsOn } }
+  const alertOverview = { alerts, live: { status: status ?? undefined } }
   return Object.assign(new FakeReader([agent('leaf01'), agent('leaf09')]), { alertOverview })
 }
 
@@ -226,19 +225,11 @@ describe('an empty list', () => {
   })
 })
 
-it('names the opt-in only while alerts are open and not sent', async () => {
-  const listWarnings = async (alerts: readonly Alert[]) =>
-    formatWarnings((await run('show alerts all', createStore(alerts, undefined, false))).warnings)
-  expect(await listWarnings(ALERTS)).toMatch(/^[^\n]*netq add notifier alerts$/)
-  expect(await listWarnings(ALERTS.slice(0, 1))).toBe('')
-})
-
 it('has the evaluation and its check results in JSON', async () => {
   const store = createStore(ALERTS, createAlertingStatus(NOW - 31_000))
   expect(JSON.parse((await run('show alerts 4 json', store)).body)).toMatchObject({
     alerts: [{ state: 'acknowledged', acknowledgment: { user: 'alice', time: (NOW - MINUTE) / 1000 } }],
     evaluation: { current: false, checks: [{ check: 'bgp', verdict: 'passed', judged: 8 }] },
-    alertNotifications: true,
   })
 })
 

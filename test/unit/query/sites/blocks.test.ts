@@ -23,7 +23,7 @@ function createStore(values: readonly FieldValue[]): FakeReader {
     values.map((value) => stored('leaf01', Object.fromEntries(fields.map((field) => [field, value])))),
   ])
   const store = new FakeReader([agent('leaf01')], Object.fromEntries(rows))
-  const live = { status: createAlertingStatus(NOW), areNotificationsOn: true }
+  const live = { status: createAlertingStatus(NOW) }
   store.alertOverview = { alerts: [createAlert('1', NOW - HOUR)], live }
   return store
 }
