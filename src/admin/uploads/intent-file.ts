@@ -8,7 +8,12 @@ import {
 } from '../../base/config/yaml-validation.ts'
 import { isKubeServiceName, normalizeHostname } from '../../base/text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../base/text/net/node-selector.ts'
-import { clearHostBits, explainInvalidIp, parseTypedIp, parseTypedMac } from '../../base/text/net/typed-address.ts'
+import {
+  clearHostBits,
+  explainInvalidIp,
+  parseTypedIp,
+  parseTypedMac,
+} from '../../base/text/net/typed-address.ts'
 import { SETTING_NAME_PATTERN } from '../../protocol/values/schemas.ts'
 import { findProbeProblem } from '../../settings/intent/probed-rules.ts'
 import {
@@ -104,9 +109,13 @@ function parseTarget(text: string): ParsedItem {
 
 function parseEndpoint(text: string): ParsedItem {
   if (isMacOnly(text))
-    return { problem: `${quote(text)} is a MAC address, which only \`reach\` takes. Write a node or an IP address` }
+    return {
+      problem: `${quote(text)} is a MAC address, which only \`reach\` takes. Write a node or an IP address`,
+    }
   if (isKubeServiceName(text))
-    return { problem: `${quote(text)} is a Kubernetes service, which only \`reach\` takes. Write the prefix of its pods` }
+    return {
+      problem: `${quote(text)} is a Kubernetes service, which only \`reach\` takes. Write the prefix of its pods`,
+    }
   if (isLabelSelector(text)) {
     const problem = findSelectorProblem(text)
     return problem ? { problem } : { item: text }
@@ -132,7 +141,8 @@ function parsePort(written: string): ParsedItem {
 /** Also accepts a list without brackets, except of label selectors, where it could mean "all" or "any". */
 function parseItems(written: string, parseItem: (text: string) => ParsedItem): ParsedItem[] {
   const text = written.trim()
-  const words = parseTypedIp(text) || parseTypedMac(text) ? [text] : text.split(/[\s,;]+/).filter((word) => word !== '')
+  const words =
+    parseTypedIp(text) || parseTypedMac(text) ? [text] : text.split(/[\s,;]+/).filter((word) => word !== '')
   if (words.length <= 1) return [parseItem(words[0] ?? '')]
   if (!words.some(isLabelSelector)) return words.map(parseItem)
   const advice = 'write role=leaf+site=ams for nodes with both labels, or [role=leaf, site=ams] for either'
@@ -235,7 +245,9 @@ function findTargetProblem(
   const mac = targets.find(isMacOnly)
   if (mac) return `${quote(mac)} is a MAC address, so the rule needs its VLAN, as in \`vlan: 10\``
   const service = targets.length > 1 ? findKubeTarget({ targets }) : undefined
-  return service && `${quote(service)} is a Kubernetes service, which has its own port: write a rule for it alone`
+  return (
+    service && `${quote(service)} is a Kubernetes service, which has its own port: write a rule for it alone`
+  )
 }
 
 function findPacketProblem(rule: Omit<IntentRule, 'name'>): string | undefined {

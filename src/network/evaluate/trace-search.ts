@@ -26,11 +26,7 @@ import {
 import { UNBOUND_SOURCE } from '../forwarding/policy-rules.ts'
 import { checkReplyEnd, listReplies, type PacketTemplate } from '../forwarding/replies.ts'
 import { listSourceAddresses } from '../forwarding/source-address.ts'
-import {
-  findTraceStarts,
-  findVlanEgresses,
-  resolveTraceSource,
-} from '../forwarding/start-points.ts'
+import { findTraceStarts, findVlanEgresses, resolveTraceSource } from '../forwarding/start-points.ts'
 import { checkTtl } from '../forwarding/ttl.ts'
 
 /** An IP address, or a MAC address in a VLAN. */

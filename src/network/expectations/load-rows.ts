@@ -87,7 +87,12 @@ const selections = new IdentityCache<NetworkState, NetworkState>()
 async function loadSelection(
   withoutBaseline: NetworkState,
   { loadRows, readBaseline }: RowSelector,
-  { ips: extraIps = [], macs: extraMacs = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
+  {
+    ips: extraIps = [],
+    macs: extraMacs = [],
+    prefixes: extraPrefixes = [],
+    ranges = [],
+  }: FurtherDestinations,
 ): Promise<NetworkState> {
   const { hostnames } = withoutBaseline
   const withServices = await loadRows(withoutBaseline, kubeServiceTable, hostnames, ALL_ROWS)

@@ -42,7 +42,9 @@ export function createTracer(params: QueryParams, wantsReply = isAnyDelivered) {
     const resolved = target === undefined ? request : resolveTarget(network, request, params.args)
     const forward = isResult(resolved) ? resolved : await runSearch(searchForward(network, resolved))
     const isBidirectional = forward !== resolved && wantsReply(forward)
-    const directions = isBidirectional ? [forward, await runSearch(searchReturn(network, forward))] : [forward]
+    const directions = isBidirectional
+      ? [forward, await runSearch(searchReturn(network, forward))]
+      : [forward]
     return directions.map((result) => filterByHost(addProbeEvidence(network, result)))
   }
 }

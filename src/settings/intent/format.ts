@@ -6,7 +6,16 @@ export function formatIntentFile(rules: readonly IntentRule[]): Promise<string> 
   return formatYaml({ rules: Object.fromEntries(rules.map((rule) => [rule.name, toWrittenRule(rule)])) })
 }
 
-function toWrittenRule({ kind, sources, targets, vlan, vrf, protocol, ports = [], probe }: IntentRule): object {
+function toWrittenRule({
+  kind,
+  sources,
+  targets,
+  vlan,
+  vrf,
+  protocol,
+  ports = [],
+  probe,
+}: IntentRule): object {
   const port = toValueOrList(ports.map((range) => (range.includes('-') ? range : Number(range))))
   return { from: toValueOrList(sources), [kind]: toValueOrList(targets), vlan, vrf, protocol, port, probe }
 }

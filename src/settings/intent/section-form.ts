@@ -33,7 +33,10 @@ export const intentForm: SectionForm<Rule> = {
       example: 'role=web',
     },
     reach: {
- label: 'Must reach', help: 'Also MAC addresses with their VLAN, or one Kubernetes service, such as default/web:http.', example: 'role=db' },
+      label: 'Must reach',
+      help: 'Also MAC addresses with their VLAN, or one Kubernetes service, such as default/web:http.',
+      example: 'role=db',
+    },
     never: { label: 'Must never reach', help: 'Fill in this or the field above.' },
     protocol: { label: 'Protocol', choices: { '': 'Not specified', tcp: 'TCP', udp: 'UDP', icmp: 'ICMP' } },
     port: { label: 'Ports', help: 'Numbers or ranges. Without a protocol, they are TCP.', example: '5432' },

@@ -2,7 +2,12 @@
 
 import type { Deadline } from '../../evaluate/deadline.ts'
 import { isAtHost } from '../../evaluate/expectation.ts'
-import { searchForward, searchReturn, type TracedPaths, type TraceSearch } from '../../evaluate/trace-search.ts'
+import {
+  searchForward,
+  searchReturn,
+  type TracedPaths,
+  type TraceSearch,
+} from '../../evaluate/trace-search.ts'
 import { MAX_TRACE_STEPS } from '../../evaluate/trace-steps.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import type { LagDetector } from '../../forwarding/lag-detector.ts'
@@ -46,7 +51,9 @@ export class TraceEvaluator {
     const found: { trace: RuleTrace; fault: TraceFault }[] = []
     for (const trace of traces) {
       if (!this.deadline.hasTime()) result.skipped.push(trace.destination)
-      else for (const fault of this.listFaults(trace, rule.trace?.isOneWay === false)) found.push({ trace, fault })
+      else
+        for (const fault of this.listFaults(trace, rule.trace?.isOneWay === false))
+          found.push({ trace, fault })
     }
     const groups = Map.groupBy(found, ({ trace, fault }) =>
       [trace.destination.ip, fault.isReply, fault.stop ? identifyStop(fault.stop) : fault.reason].join(),
@@ -87,7 +94,10 @@ export class TraceEvaluator {
     const isServed = sentTo !== ip || listEndpoints(this.snapshot, target).includes(ip)
     if (end.verdict === 'delivered' && !isServed) {
       const { hostname } = getLastHop(path)
-      return { verdict: 'unknown', reason: `its packets end at ${hostname}, and no known rule sends them to a pod` }
+      return {
+        verdict: 'unknown',
+        reason: `its packets end at ${hostname}, and no known rule sends them to a pod`,
+      }
     }
     // A pod has no agent, so its packets are followed as far as its port or its bridge.
     if (isServed && end.verdict === 'unknown' && (isAtHost(end, sentTo) || isOnSubnet(end, sentTo)))

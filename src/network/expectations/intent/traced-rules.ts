@@ -7,6 +7,7 @@ import { parsePrefix } from '../../../base/text/net/ip.ts'
 import { findKubeTarget, INTENT_PROTOCOLS, type IntentRule } from '../../../settings/intent/schema.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
+import { untraceableReasons } from '../../forwarding/path-outcomes.ts'
 import { selectServiceAddress } from '../../forwarding/target-service.ts'
 import { selectSourcePort } from './rule-packets.ts'
 import type { RuleGap, RuleSource, RuleTrace } from './rule-parts.ts'
@@ -37,7 +38,10 @@ export function planTraces(
 ): TracePlan {
   const rule = addServicePort(network, declared, items[0] ?? '')
   const all = items.flatMap((item) =>
-    listSources(rule, item).map((source) => ({ source, from: parsePrefix(item) ? source.ip : source.hostname })),
+    listSources(rule, item).map((source) => ({
+      source,
+      from: parsePrefix(item) ? source.ip : source.hostname,
+    })),
   )
   // A node is listed once for each IP version, and a host without an agent for each of its gateways.
   const senders = [...Map.groupBy(all, ({ from }) => from).values()].map(([first]) => first!)
@@ -62,7 +66,8 @@ function addServicePort(network: ForwardingView, rule: IntentRule, from: string)
   const name = findKubeTarget(rule)
   const service = name && selectServiceAddress(network, name, from)
   if (!service || !('ip' in service)) return rule
-  const { protocol = INTENT_PROTOCOLS.find((one) => one === service.protocol), ports = [`${service.port}`] } = rule
+  const { protocol = INTENT_PROTOCOLS.find((one) => one === service.protocol), ports = [`${service.port}`] } =
+    rule
   return protocol && protocol !== 'icmp' ? { ...rule, protocol, ports } : rule
 }
 
@@ -78,7 +83,7 @@ function planServiceTrace(
   target: string,
 ): RuleTrace | RuleGap {
   const service = selectServiceAddress(network, target, from)
-  if (!('ip' in service)) return { item: target, reason: service.sentence }
+  if (!('ip' in service)) return { item: target, reason: untraceableReasons.format(service) }
   const rule = addServicePort(network, declared, from)
   const { protocol, ports, trace } = rule
   if (!protocol) return { item: target, reason: `${target} uses ${service.protocol}, which is not traced` }

@@ -110,7 +110,11 @@ describe('metrics', () => {
       labels: { role: 'leaf' },
     })
     await network.addDevice('fw1')
-    await store.admin.hset(reader.keys.intent, 'rules', JSON.stringify([{ name: 'db', kind: 'reach', targets: [] }]))
+    await store.admin.hset(
+      reader.keys.intent,
+      'rules',
+      JSON.stringify([{ name: 'db', kind: 'reach', targets: [] }]),
+    )
     const reign = /master_replid:(\w+)/.exec(await store.admin.info('replication'))![1]
     const duty = {
       server: '10.0.0.5',

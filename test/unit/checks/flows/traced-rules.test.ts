@@ -10,7 +10,8 @@ import { getMac, overlay, traceJson, wideLeafSpine } from '../../query/trace/hel
 const MAC = getMac(overlay(), 'server02', 'eth1')
 const BRIDGED = `from: server01, reach: '${MAC}', vlan: 10`
 const SERVICE = 'from: server01, reach: default/web:http'
-const check = async (network, rule) => ask(network, 'check-reachability', await parseRule(rule), { tests: '3' })
+const check = async (network, rule) =>
+  ask(network, 'check-reachability', await parseRule(rule), { tests: '3' })
 const judge = async (network, rule) => (await check(network, rule)).verdict
 const withoutVlan = () => overlay().change('leaf02', 'swp1', { vlans: ['20'], pvid: 20 })
 
@@ -30,8 +31,12 @@ describe('the file', () => {
     ]),
   )
 
-  it.each(['00:02:00:00:00:11', '0002.0000.0011', '000200000011'])('does not read %s as a number', async (mac) =>
-    expect(await parseRule(`from: a, reach: ${mac}, vlan: 13`)).toMatchObject([{ targets: ['00:02:00:00:00:11'] }]),
+  it.each(['00:02:00:00:00:11', '0002.0000.0011', '000200000011'])(
+    'does not read %s as a number',
+    async (mac) =>
+      expect(await parseRule(`from: a, reach: ${mac}, vlan: 13`)).toMatchObject([
+        { targets: ['00:02:00:00:00:11'] },
+      ]),
   )
 
   it('takes 12 hex digits without a VLAN for the name of a container', async () =>
@@ -63,8 +68,19 @@ describe('a rule for a MAC address', () => {
   it.each([
     ['a healthy network', 'passed', overlay],
     ['a port without the VLAN', 'failed', withoutVlan],
-    ['one broken path of the underlay', 'failed', () => overlay().drop('route', (one) => one.hostname === 'spine01')],
-    ['a wrong FDB entry', 'failed', () => overlay().drop('mac', () => true).learned('leaf01', MAC, 'swp1')],
+    [
+      'one broken path of the underlay',
+      'failed',
+      () => overlay().drop('route', (one) => one.hostname === 'spine01'),
+    ],
+    [
+      'a wrong FDB entry',
+      'failed',
+      () =>
+        overlay()
+          .drop('mac', () => true)
+          .learned('leaf01', MAC, 'swp1'),
+    ],
     ['a silent switch', 'unknown', () => overlay().silent('leaf02')],
     ['a silent source', 'unknown', () => overlay().silent('server01')],
   ])('agrees with the trace in %s: %s', async (_, verdict, create) => {
@@ -79,7 +95,9 @@ describe('a rule for a MAC address', () => {
   it('is a flow', async () => {
     const { flows } = await ask(withoutVlan(), 'flows', await parseRule(BRIDGED))
     const examplePath = { from: 'server01', to: MAC, vlan: '10' }
-    expect(flows).toMatchObject([{ name: 'db', to: [MAC], service: 'vlan/10', state: 'dropped', examplePath }])
+    expect(flows).toMatchObject([
+      { name: 'db', to: [MAC], service: 'vlan/10', state: 'dropped', examplePath },
+    ])
     expect(flows[0].path).toEqual(expect.arrayContaining(['server01', 'leaf01']))
   })
 
@@ -109,7 +127,7 @@ describe('a rule for a MAC address', () => {
 })
 
 describe('a rule for a Kubernetes service', () => {
-  const dropping = () => putChain(createKubeNetwork(), 'node3', 'forward', ['tcp dport 8080 drop'])
+  const dropping = () => putChain(createKubeNetwork(), 'node1', 'forward', ['tcp dport 8080 drop'])
 
   it.each([
     ['pods behind a bridge', 'passed', () => createKubeNetwork()],
@@ -132,7 +150,7 @@ describe('a rule for a Kubernetes service', () => {
     const examplePath = { from: 'server01', to: VIP, protocol: 'tcp', port: '80' }
     expect(flows).toMatchObject([{ origin: 'intent', service: 'tcp/80', state: 'delivered', examplePath }])
     expect(await listFlows(dropping(), await parseRule(SERVICE))).toContainEqual(
-      expect.stringMatching(/^db dropped: .*node3/),
+      expect.stringMatching(/^db dropped: .*node1/),
     )
   })
 
@@ -143,7 +161,7 @@ describe('a rule for a Kubernetes service', () => {
     const pipeline = await watchFlows(await createKubeNetwork().learn(), await parseRule(SERVICE))
     pipeline.tables.push('kube-service')
     await pipeline.report(dropping()).run(120)
-    expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*node3/)])
+    expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*node1/)])
   })
 })
 
