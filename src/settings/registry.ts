@@ -1,4 +1,4 @@
-import { type ConfigurationEdit, toRecordWrite } from './configuration-edit.ts'
+import { type ConfigurationEdit, type RecordWrite, toRecordWrite } from './configuration-edit.ts'
 import type {
   NamedSettingDefinition,
   NamedSettingRecord,
@@ -20,14 +20,29 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = LISTED_SETTINGS
   (setting): setting is NamedSettingDefinition => 'parseRequest' in setting,
 )
 
+/** Stores a record in the hash that it belongs in, and deletes it from the other. The own hash is first. */
+export function listRecordWrites<T extends NamedSettingRecord>(
+  { key, foreign }: Pick<SettingStorage<T>, 'key' | 'foreign'>,
+  field: string,
+  record: T | undefined,
+): RecordWrite[] {
+  const stored = record && foreign?.toStored(record)
+  const own = toRecordWrite(key, field, stored ? undefined : record)
+  return foreign ? [own, toRecordWrite(foreign.hash, foreign.fieldPrefix + field, stored)] : [own]
+}
+
 /** @param digest of a new token, under which its record is stored */
 export function buildAddEdit<T extends NamedSettingRecord>(
-  { key, maxRecords }: Pick<SettingStorage<T>, 'key' | 'maxRecords'>,
+  setting: Pick<SettingStorage<T>, 'key' | 'maxRecords' | 'foreign'>,
   record: T,
   digest?: string,
 ): ConfigurationEdit {
-  const write = toRecordWrite(key, digest ?? record.name, record)
-  return { records: [{ ...write, requires: { is: 'free-name', maxRecords } }] }
+  const { key, maxRecords } = setting
+  const records = listRecordWrites(setting, digest ?? record.name, record).map((write): RecordWrite => {
+    const isOwn = write.hash === key && write.text !== ''
+    return { ...write, requires: isOwn ? { is: 'free-name', maxRecords } : { is: 'unchanged', previous: '' } }
+  })
+  return { records }
 }
 
 /** The master applies this edit only if it still has `previous`, so that no concurrent change is lost. */

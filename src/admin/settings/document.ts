@@ -54,7 +54,7 @@ export function exportDocument(stored: StoredConfiguration, isAdministrator: boo
   }
   const visible = SECTIONS.filter(({ isForAdministrators }) => isAdministrator || !isForAdministrators)
   const sections = visible.map((section) => {
-    const objects = [...section.read(stored[section.hash]!)]
+    const objects = [...section.read(stored[section.hash]!, stored)]
     if (!section.isOrdered) objects.sort(([a], [b]) => naturalCompare(a, b) || (a < b ? -1 : 1))
     const entries = objects.map(([name, value]) => [
       name,

@@ -32,7 +32,7 @@ export async function planConfiguration(
 ): Promise<ConfigurationPlan> {
   const reader = await ConfigurationReader.open(request)
   const getHash = ({ hash }: Section) => inputs.stored[hash]!
-  const before = new Map(SECTIONS.map((section) => [section, section.read(getHash(section))]))
+  const before = new Map(SECTIONS.map((section) => [section, section.read(getHash(section), inputs.stored)]))
   const after = new Map(before)
   const changes = new Map<Section, ObjectChange[]>()
   const context: PlanContext = {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type IntentRule, omitStartTime } from '../../settings/intent/schema.ts'
+import { omitStartTime, parseFileRules, parseTraceRules } from '../../settings/intent/schema.ts'
 import type { StoredLabels } from '../../settings/labels/schema.ts'
 import type { RestoreItem } from '../../settings/restore-rules.ts'
 
@@ -27,8 +27,8 @@ const SPLITTERS: Readonly<Record<string, (hash: StoredHash) => [name: string, va
     const { cli = {}, ansible = {} } = JSON.parse(text ?? '{}') as Partial<StoredLabels>
     return Object.keys({ ...cli, ...ansible }).map((node) => [node, [cli[node], ansible[node]]])
   },
-  'c:intent': ({ rules }) =>
-    (JSON.parse(rules ?? '[]') as IntentRule[]).map((rule) => [rule.name, omitStartTime(rule)]),
+  'c:intent': (hash) =>
+    [...parseFileRules(hash), ...parseTraceRules(hash)].map((rule) => [rule.name, omitStartTime(rule)]),
 }
 
 /** Splits a stored setting into its records. */

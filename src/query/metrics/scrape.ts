@@ -16,7 +16,7 @@ import { readDuties } from '../../store/read/duties.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import { readDeclaredRules } from '../../store/settings/read.ts'
+import { readIntent } from '../../store/settings/read.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -242,7 +242,7 @@ class NetworkScrape {
   private async collectFlows(): Promise<void> {
     const { handle, store, exposition, now } = this.context
     const [rules, rows, outages] = await Promise.all([
-      readDeclaredRules(handle),
+      readIntent(handle),
       store.baseline(),
       readOutageState(handle),
     ])

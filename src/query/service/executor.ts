@@ -36,16 +36,16 @@ import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { IndexSource } from '../../store/read/key-index.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
-import { readVerdictState } from '../../store/read/verdicts.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { createSampleAccess } from '../../store/read/sample-access.ts'
 import { readThresholdOverview } from '../../store/read/threshold-coverage.ts'
+import { readVerdictState } from '../../store/read/verdicts.ts'
 import { readDevices } from '../../store/settings/devices.ts'
 import {
   readBlueprint,
   readCustomChecks,
-  readDeclaredRules,
+  readIntent,
   readNamedRecord,
   readNamedRecords,
 } from '../../store/settings/read.ts'
@@ -144,7 +144,7 @@ export class QueryExecutor {
       storedLabels: async () => (await this.read(readStoredLabels)).stored,
       devices: () => this.read(readDevices),
       blueprint: () => this.read(readBlueprint),
-      intent: () => this.read(readDeclaredRules),
+      intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),
       ...(!isHistorical && {
         cacheKey: this,

@@ -24,6 +24,16 @@ export const namedRecordSchema = z.object({
 
 type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
 
+/** How the hash of another setting holds some records, in its own form. */
+export interface ForeignStorage<T extends NamedSettingRecord> {
+  readonly hash: string
+  /** A record's field is this, followed by its name. */
+  readonly fieldPrefix: string
+  /** Returns undefined for a record that belongs in its setting's own hash. */
+  toStored(record: T): object | undefined
+  listRecords(hash: Readonly<Record<string, string>>): T[]
+}
+
 /** Declares how the named records of a replicated setting are stored and forwarded to the master. */
 export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecord> {
   /** The word in `netq add|show|del <noun>`. */
@@ -44,6 +54,8 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   readonly maxRecords: number
   /** If true, adding a record generates an API token, and the record is stored under the token's digest. */
   readonly hasToken?: true
+  /** The records of both hashes share their names and `maxRecords`. */
+  readonly foreign?: ForeignStorage<T>
   /** The order of the listing. */
   compare(a: T, b: T): number
 }

@@ -27,12 +27,34 @@ export interface IntentRule {
   readonly probe?: true
   /** Since when it has been watched as it is, in epoch milliseconds. Release 0.3.0 did not store that. */
   readonly since?: number
-  /** Set if it stands for a scheduled trace. Such a rule is not stored. */
-  readonly trace?: {
-    readonly isOneWay: boolean
-    readonly sourcePort: number | undefined
-    readonly size: number | undefined
-  }
+  /** Set if `netq add trace` has declared it, and not the intent file. */
+  readonly trace?: TraceDetails
+}
+
+export interface TraceDetails {
+  readonly isOneWay: boolean
+  readonly sourcePort?: number
+  readonly size?: number
+  /** The interval of the rows of its history, in milliseconds. */
+  readonly every: number
+  readonly by: string
+  /** As they were typed, for listings and exports. */
+  readonly args: Readonly<Record<string, string | true>>
+}
+
+/** Starts the name of a scheduled trace's rule. A name in a file has no slash, so none can clash. */
+export const TRACE_RULE_PREFIX = 'trace/'
+
+type IntentHash = Readonly<Record<string, string>>
+
+/** The file's rules are one field, which an upload replaces. */
+export const parseFileRules = (hash: IntentHash): IntentRule[] =>
+  JSON.parse(hash.rules ?? '[]') as IntentRule[]
+
+/** Each scheduled trace is a field of its own, under the name of its rule. */
+export function parseTraceRules(hash: IntentHash): IntentRule[] {
+  const fields = Object.keys(hash).filter((field) => field.startsWith(TRACE_RULE_PREFIX))
+  return fields.sort().map((field) => JSON.parse(hash[field]!) as IntentRule)
 }
 
 export const omitStartTime = ({ since: _, ...rule }: IntentRule): IntentRule => rule

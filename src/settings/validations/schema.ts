@@ -13,7 +13,14 @@ import {
   namedRecordSchema,
 } from '../framework/named-setting.ts'
 import { validationRoutes } from '../record-routes.ts'
-import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
+import {
+  findTraceProblem,
+  formatTraceArguments,
+  hasTraceEndpoints,
+  TRACE_ARGUMENT_NAMES,
+  TRACE_CHECK,
+  traceStorage,
+} from './saved-trace.ts'
 
 /** A check that the master runs on a schedule. */
 export interface ScheduledValidation extends NamedSettingRecord, ValidationSchedule {
@@ -104,6 +111,7 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     args: z.record(z.string().max(40), argumentSchema),
   }),
   maxRecords: 100,
+  foreign: traceStorage,
   routes: validationRoutes,
   listHostPatterns: ({ args }) => (typeof args.hostnames === 'string' ? args.hostnames.split(',') : []),
   codes: {
@@ -128,6 +136,8 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-validation'))
     if (problem) throw new ApiError(apiErrors.create('bad-validation', { problem }))
     if (isTrace && !hasTraceEndpoints(args)) throw new ApiError(apiErrors.create('incomplete-trace'))
+    const traceProblem = isTrace && findTraceProblem(args)
+    if (traceProblem) throw new ApiError(apiErrors.create('bad-validation', { problem: traceProblem }))
     return { ...base, check, every, args }
   },
   describeAdded: ({ name, check, every }) =>

@@ -1,6 +1,7 @@
 import { migrateAlertMember } from './alert-conditions.ts'
 import { jumpCredentialMigration } from './jump-credentials.ts'
 import { type ControlHashes, defineMigration, type HashFields, type Migration } from './migration.ts'
+import { scheduledTraceMigration } from './scheduled-traces.ts'
 import { changeSilenceMigration, thresholdSilenceMigration } from './silences.ts'
 
 /** Returns a hash with this one field, or an empty one if there is no value. */
@@ -85,6 +86,7 @@ const MIGRATIONS: readonly Migration[] = [
     },
   }),
   jumpCredentialMigration,
+  scheduledTraceMigration,
   defineMigration({
     from: 1,
     description: 'Queries need an accepted node or a token, and a host without a secret is unaccepted',

@@ -2,10 +2,9 @@ import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import { type EnrollmentToken, enrollmentSetting } from '../../settings/enrollment/schema.ts'
 import type { NamedSettingRecord, SettingStorage } from '../../settings/framework/named-setting.ts'
-import type { IntentRule } from '../../settings/intent/schema.ts'
+import { type IntentRule, parseFileRules, parseTraceRules } from '../../settings/intent/schema.ts'
 import { withDefaultRules } from '../../settings/thresholds/defaults.ts'
 import { type ThresholdRule, thresholdSetting } from '../../settings/thresholds/schema.ts'
-import { TRACE_CHECK, toTraceRules } from '../../settings/validations/saved-trace.ts'
 import {
   type ScheduledValidation,
   validationSetting,
@@ -20,8 +19,12 @@ export async function readNamedRecords<T extends NamedSettingRecord>(
   store: StoreHandle,
   setting: SettingStorage<T>,
 ): Promise<T[]> {
-  const texts = Object.values(await readControlHash(store, setting.key))
-  return texts.map((text) => JSON.parse(text) as T).sort(setting.compare)
+  const { key, foreign } = setting
+  const [own, others] = await Promise.all([
+    readControlHash(store, key),
+    foreign ? readControlHash(store, foreign.hash).then(foreign.listRecords) : [],
+  ])
+  return [...Object.values(own).map((text) => JSON.parse(text) as T), ...others].sort(setting.compare)
 }
 
 /** Reads one record by its name or, for an API token, by its digest. */
@@ -71,18 +74,10 @@ export async function readBlueprint(store: StoreHandle): Promise<ExpectedCable[]
   return text === undefined ? undefined : (JSON.parse(text) as ExpectedCable[])
 }
 
-/** Reads the rules of the declared intent, in the order of their file. */
-export async function readIntent({ redis, keys }: StoreHandle): Promise<IntentRule[]> {
-  return JSON.parse((await redis.hget(keys.intent, 'rules')) ?? '[]') as IntentRule[]
-}
-
-/** Reads the intent, and a rule for each scheduled trace. */
-export async function readDeclaredRules(store: StoreHandle): Promise<IntentRule[]> {
-  const [rules, validations] = await Promise.all([
-    readIntent(store),
-    readNamedRecords(store, validationSetting),
-  ])
-  return [...rules, ...validations.filter(({ check }) => check === TRACE_CHECK).flatMap(toTraceRules)]
+/** Reads the rules of the intent: those of the file in its order, and then the scheduled traces. */
+export async function readIntent(store: StoreHandle): Promise<IntentRule[]> {
+  const hash = await readControlHash(store, 'intent')
+  return [...parseFileRules(hash), ...parseTraceRules(hash)]
 }
 
 /**

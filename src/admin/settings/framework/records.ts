@@ -2,7 +2,7 @@
 
 import { z } from 'zod'
 import { ApiError, apiErrors, type ErrorValue } from '../../../protocol/messages/errors.ts'
-import { toRecordWrite } from '../../../settings/configuration-edit.ts'
+import { SETTING_NAME_PATTERN } from '../../../protocol/values/schemas.ts'
 import { validateField } from '../../../settings/framework/field-errors.ts'
 import type {
   NamedSettingDefinition,
@@ -11,19 +11,28 @@ import type {
   SettingStorage,
 } from '../../../settings/framework/named-setting.ts'
 import { requireValidSelector } from '../../../settings/labels/selectors.ts'
-import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../settings/registry.ts'
+import {
+  buildAddEdit,
+  buildDeleteEdit,
+  buildReplaceEdit,
+  listRecordWrites,
+} from '../../../settings/registry.ts'
+import { readNamedRecords } from '../../../store/settings/read.ts'
 import { objectNameSchema } from './field-schemas.ts'
 import { type EditContext, mapObjects, type PlanContext, parseRecords, type Section } from './section.ts'
 
 /** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
 export async function addRecord<T extends NamedSettingRecord>(
-  { write }: EditContext,
+  { openStore, write }: EditContext,
   setting: NamedSettingView<T>,
   record: T,
   digest?: string,
 ): Promise<void> {
   const { codes } = setting
-  const { outcome } = await write(buildAddEdit(setting, record, digest))
+  // The master counts the records of one hash only.
+  const others = setting.foreign ? await readNamedRecords(await openStore(), setting) : []
+  const isFull = others.filter(({ name }) => name !== record.name).length >= setting.maxRecords
+  const outcome = isFull ? 'FULL' : (await write(buildAddEdit(setting, record, digest))).outcome
   if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
   if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
 }
@@ -44,7 +53,11 @@ export async function deleteRecord(
   setting: SettingStorage,
   name: string,
 ): Promise<boolean> {
-  return (await write(buildDeleteEdit(setting, name))).outcome !== 'UNKNOWN'
+  if ((await write(buildDeleteEdit(setting, name))).outcome !== 'UNKNOWN') return true
+  const { foreign } = setting
+  if (!foreign || !SETTING_NAME_PATTERN.test(name)) return false
+  const record = { hash: foreign.hash, field: foreign.fieldPrefix + name, text: '' }
+  return (await write({ records: [{ ...record, requires: { is: 'existing' } }] })).outcome !== 'UNKNOWN'
 }
 
 interface RecordSectionParts<T extends NamedSettingRecord, Entry>
@@ -76,12 +89,17 @@ export function defineRecordSection<T extends NamedSettingRecord, Entry>(
     isForAdministrators: true,
     schema: z.record(objectNameSchema, entrySchema),
     maxObjects: setting.maxRecords,
-    read: (hash) => mapObjects(parseRecords<T>(hash), toEntry),
+    read(hash, stored) {
+      const records = parseRecords<T>(hash)
+      const { foreign } = setting
+      for (const record of foreign?.listRecords(stored[foreign.hash]!) ?? []) records.set(record.name, record)
+      return mapObjects(records, toEntry)
+    },
     normalize: (entry, name, context) => toEntry(build(entry, name, context)),
     write: (context) =>
-      context.listChanged(section).map((name) => {
+      context.listChanged(section).flatMap((name) => {
         const entry = context.after(section).get(name)
-        return toRecordWrite(setting.key, name, entry ? build(entry, name, context) : undefined)
+        return listRecordWrites(setting, name, entry ? build(entry, name, context) : undefined)
       }),
   }
   return section

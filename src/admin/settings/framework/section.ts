@@ -60,7 +60,8 @@ export interface Section<T = unknown> {
   readonly isOrdered?: true
   /** Set if an API token can neither export nor change it. */
   readonly isForAdministrators?: true
-  read(hash: StoredHash): Objects<T>
+  /** @param stored for objects that are in the hash of another section */
+  read(hash: StoredHash, stored: StoredConfiguration): Objects<T>
   /** Returns a value that the schema accepts as `read` will return it. Calls `refuse` if it is invalid. */
   normalize?(value: T, name: string, context: PlanContext): T | Promise<T>
   /** Names a mistake that the schema would misdescribe. */

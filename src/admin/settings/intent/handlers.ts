@@ -31,7 +31,8 @@ export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwar
     return replyWithCommandResults(reply, request.body, commandResults.create('intent-deleted'))
   })
   serveRoute(server, showIntentRoute, async (request, reply) => {
-    const rules = await readIntent(await openLocalStore(deps))
+    // The text is a file to upload, which cannot hold a scheduled trace.
+    const rules = (await readIntent(await openLocalStore(deps))).filter(({ trace }) => !trace)
     const text = rules.length === 0 ? NO_INTENT : await formatIntentFile(rules)
     return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ rules: rules.map(omitStartTime) }),

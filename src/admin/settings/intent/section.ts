@@ -4,7 +4,12 @@ import { isJsonObject } from '../../../base/text/parse/json.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
 import { toRecordWrite } from '../../../settings/configuration-edit.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../settings/framework/configuration.ts'
-import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from '../../../settings/intent/schema.ts'
+import {
+  type IntentRule,
+  MAX_INTENT_RULES,
+  omitStartTime,
+  parseFileRules,
+} from '../../../settings/intent/schema.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import { intentRuleSchema, listPortDoubts } from '../../uploads/intent-file.ts'
 import { devicesSection } from '../devices/section.ts'
@@ -15,7 +20,6 @@ import {
   omitEmpty,
   type PlanContext,
   type Section,
-  type StoredHash,
 } from '../framework/section.ts'
 
 const toItems = (items: readonly string[] = []) => (items.length > 1 ? items : items[0])
@@ -30,9 +34,15 @@ const toFields = ({
   ports,
   probe,
 }: Omit<IntentRule, 'name'>): Fields =>
-  omitEmpty({ from: toItems(sources), [kind]: toItems(targets), vlan, vrf, protocol, port: toItems(ports), probe })
-
-const readRules = (hash: StoredHash) => JSON.parse(hash.rules ?? '[]') as IntentRule[]
+  omitEmpty({
+    from: toItems(sources),
+    [kind]: toItems(targets),
+    vlan,
+    vrf,
+    protocol,
+    port: toItems(ports),
+    probe,
+  })
 
 /** Neither a glob, a selector nor an address. */
 const HOSTNAME_PATTERN = /^(?![\d.]+$)[\w.-]+$/
@@ -59,7 +69,7 @@ export const intentSection: Section<Fields> = {
   hash: 'intent',
   schema: z.record(objectNameSchema, intentRuleSchema),
   maxObjects: MAX_INTENT_RULES,
-  read: (hash) => new Map(readRules(hash).map((rule) => [rule.name, toFields(rule)])),
+  read: (hash) => new Map(parseFileRules(hash).map((rule) => [rule.name, toFields(rule)])),
   normalize: (value) => toFields(intentRuleSchema.parse(value)),
   findMistake: (written, name) =>
     name === 'rules' && isJsonObject(written) && Object.values(written).some(isJsonObject)
@@ -68,7 +78,7 @@ export const intentSection: Section<Fields> = {
   listDoubts: (written) => listPortDoubts(written).map((doubt) => ['port', doubt]),
   listWarnings: warnOfUnknownNodes,
   write({ stored, after, listChanged, now }) {
-    const previous = readRules(stored(intentSection))
+    const previous = parseFileRules(stored(intentSection))
     const kept = new Map(previous.map((rule) => [rule.name, omitStartTime(rule)]))
     for (const name of listChanged(intentSection)) kept.delete(name)
     const rules = [...after(intentSection)].map(
@@ -89,7 +99,7 @@ function dateRules(rules: readonly IntentRule[], previous: readonly IntentRule[]
   return rules.map((rule) => known.get(JSON.stringify(rule)) ?? { ...rule, since: now })
 }
 
-/** Replaces all rules. None deletes the intent. */
+/** Replaces the rules of the file, and leaves the scheduled traces alone. */
 export async function replaceIntent(
   { openStore, write }: EditContext,
   rules: readonly IntentRule[],

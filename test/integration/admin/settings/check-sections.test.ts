@@ -2,10 +2,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { replaceBlueprint } from '../../../../src/admin/settings/blueprint/section.ts'
 import { exportDocument, formatDocument } from '../../../../src/admin/settings/document.ts'
 import { editSection } from '../../../../src/admin/settings/framework/edit-loop.ts'
+import { replaceIntent } from '../../../../src/admin/settings/intent/section.ts'
 import { planConfiguration } from '../../../../src/admin/settings/plan.ts'
 import { listGuards, readStoredConfiguration } from '../../../../src/admin/settings/stored-configuration.ts'
 import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
-import { readBlueprint } from '../../../../src/store/settings/read.ts'
+import { readBlueprint, readIntent } from '../../../../src/store/settings/read.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { createConfigurationApi } from '../../../support/configuration-api.ts'
 import { startThresholdStore, type ThresholdStore } from '../../../support/threshold-store.ts'
@@ -36,7 +37,9 @@ afterAll(() => store.stop())
 
 const clear = () =>
   store.handle.redis.del(
-    ['suppressions', 'validations', 'checks', 'labels'].map((key) => store.handle.keys.control(key)),
+    ['suppressions', 'validations', 'intent', 'checks', 'labels'].map((key) =>
+      store.handle.keys.control(key),
+    ),
   )
 const readStored = () => readStoredConfiguration(store.handle)
 const exportNow = async () => exportDocument(await readStored())
@@ -93,6 +96,8 @@ test('an export changes nothing, and gives an empty cluster the records that the
   await apply(text)
   const after = await readStored()
   expect(listRecords(after.validations)).toEqual(listRecords(before.validations))
+  const listTraces = ({ intent }) => Object.values(intent).map((text) => JSON.parse(text).trace.args)
+  expect(new Set(listTraces(after))).toEqual(new Set(listTraces(before)))
   const [spare, timed] = listRecords(before.suppressions)
   expect(listRecords(after.suppressions)).toEqual([
     spare,
@@ -146,6 +151,66 @@ test('a suppression that has ended is stored with a warning', async () => {
   expect(warnings).toEqual([
     'Warning: suppressions old: it ended at 2020-01-01T00:00:00Z, and has no effect.',
   ])
+})
+
+describe('a scheduled trace', () => {
+  const TRACES = ['trace/bridged', 'trace/named', 'trace/web']
+  const listRules = async () => (await readIntent(store.handle)).map(({ name }) => name)
+  const listValidations = async () =>
+    JSON.parse((await store.netq('config ts show validation json')).out).validations
+  const upload = (...names) =>
+    editSection(store.deps, (context) =>
+      replaceIntent(
+        context,
+        names.map((name) => ({ name, kind: 'reach', sources: ['a'], targets: ['b'] })),
+      ),
+    )
+
+  test('is stored only as a rule, and listed as it was typed', async () => {
+    expect(await listRules()).toEqual(TRACES)
+    expect(Object.keys((await readStored()).validations).sort()).toEqual(['peering', 'sizes'])
+    const asked = '00:02:00:00:00:01 vlan 13 from 10.0.0.1'
+    expect(await listValidations()).toContainEqual(
+      expect.objectContaining({ name: 'bridged', check: 'trace', every: 3600, asked }),
+    )
+  })
+
+  test('outlasts the intent file, and leaves a rule of its name alone', async () => {
+    await upload('web')
+    await upload()
+    await apply('intent: {other: {from: a, reach: b}}')
+    await apply('intent: {web: {from: a, reach: b}}', true)
+    expect(await listRules()).toEqual(['web', ...TRACES])
+    expect((await exportNow()).intent).toEqual({ web: { from: 'a', reach: 'b' } })
+    expect(await store.netq('del trace web')).toMatchObject({ status: 0 })
+    expect((await store.netq('del trace web')).err).toContain('no user-defined validation named web')
+    expect(await listRules()).toEqual(['web', 'trace/bridged', 'trace/named'])
+  })
+
+  test.each([
+    ['add trace name web 10.0.0.1 from leaf01 interval 5m', 'already'],
+    ['add trace name peering 10.0.0.1 from leaf01 interval 5m', 'already'],
+    ['add validation web type bgp every 5m', 'already'],
+    ['add trace name x 0002.0000.0001 vlan 13 from leaf01 port 80 interval 5m', 'takes no protocol'],
+    ['add trace name x 10.0.0.1 from leaf01 protocol icmp port 80 interval 5m', 'ICMP has no ports'],
+  ])('%s is refused', async (command, message) => {
+    const before = await readStored()
+    expect((await store.netq(command)).err).toContain(message)
+    expect(await readStored()).toEqual(before)
+  })
+
+  test('and a check can take the name of each other in a file', async () => {
+    await apply('validations: {web: {check: bgp, every: 5m}, sizes: {every: 5m, trace: {to: a, from: b}}}')
+    expect(await listRules()).toEqual(['trace/bridged', 'trace/named', 'trace/sizes'])
+    expect(Object.keys((await readStored()).validations).sort()).toEqual(['peering', 'web'])
+  })
+
+  test('counts toward the limit of validations', async () => {
+    const checks = Array.from({ length: 95 }, (_, i) => `v${i}: {check: bgp, every: 5m}`)
+    await apply(`validations: {${checks.join(', ')}}`)
+    for (const command of ['add trace name x a from b interval 5m', 'add validation x type bgp every 5m'])
+      expect((await store.netq(command)).err).toContain('100')
+  })
 })
 
 const TOO_MANY = Array.from({ length: 100 }, (_, i) => `s${i}: {check: bgp}`).join(', ')

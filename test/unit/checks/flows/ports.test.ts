@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { parseIntentFile } from '../../../../src/admin/uploads/intent-file.ts'
 import { formatIntentFile } from '../../../../src/settings/intent/format.ts'
-import { toTraceRules } from '../../../../src/settings/validations/saved-trace.ts'
+import { toTraceRule } from '../../../../src/settings/validations/saved-trace.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
@@ -178,8 +178,9 @@ describe('never', () => {
 })
 
 describe('a scheduled trace', () => {
-  const toRules = (args) =>
-    toTraceRules({ name: 'db', created: 1, args: { source: 'server01', 'dst-port': '5432', ...args } })
+  const toRules = (args) => [
+    toTraceRule({ name: 'db', created: 1, args: { source: 'server01', 'dst-port': '5432', ...args } }),
+  ]
 
   it.each([
     ['tcp dport 5432 drop', { ip: DATABASE }, 'failed'],
