@@ -46,7 +46,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   {
     title: 'Network state',
     pattern:
-      /^(show (?!alerts|audit|changes|events|\S+-history|storage|retention|notifications|silences|validation|trace|tca|threshold)|resolve )/,
+      /^(show (?!acceptances|alerts|audit|changes|events|\S+-history|storage|retention|notifications|silences|validation|trace|tca|threshold)|resolve )/,
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
@@ -54,7 +54,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'Alerts',
-    pattern: /^(status |show alerts|(accept|ack|unack) alert)/,
+    pattern: /^(status |show (alerts|acceptances)|(accept|ack|unack) alert|unaccept )/,
     intro: `\`show alerts\` lists the open alerts. \`severity\` is a minimum, a hostname matches any host or peer
       of an alert, and \`between\` lists the alerts that were open during a time range. The other commands run
       on a telemetry server, as an [operator](../operations/sso.md#roles).`,

@@ -11,6 +11,7 @@ import {
   configurationObjectRoute,
   configurationRoute,
   configurationSchemaRoute,
+  namedAcceptanceRoute,
   silenceRoute,
   silencesRoute,
 } from '../../src/query/rest/write-routes.ts'
@@ -150,6 +151,10 @@ export function renderRestApiPage(): string {
     `### POST ${acceptanceRoute.path}`,
     prose(`${toSentence(acceptance.summary)} Command: \`netq accept alert\`. The body and the result are those
       of an acknowledgment, and \`results\` says what was accepted. ${acceptance.description}`),
+    `### DELETE ${acceptanceRoute.path}`,
+    prose(`Command: \`netq unaccept alert\`. ${paths[acceptanceRoute.path]!.delete!.description}`),
+    `### DELETE ${namedAcceptanceRoute.path}`,
+    prose(`Command: \`netq unaccept\`. ${paths[namedAcceptanceRoute.path]!.delete!.description}`),
     '## Change gate',
     prose(`${paths[changeRoute.path]!.delete!.description} \`expect\` and \`ignore\` are lists of
       [patterns](../guides/change-gate.md#declare-what-you-expect).`),

@@ -52,6 +52,7 @@ import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import { clusterViewRoute, flushMajorityRoute } from '../protocol/cluster/routes.ts'
 import { recordDeliveriesRoute } from '../protocol/query/relay-routes.ts'
 import type { AgentRecord, StoreHealth } from '../protocol/read-model.ts'
+import { acceptanceSetting } from '../settings/acceptances/schema.ts'
 import { validationSetting } from '../settings/validations/schema.ts'
 import { StoreWatcher } from '../store/client/store-watcher.ts'
 import { type MemberDirectory, readMemberDirectory } from '../store/ingest/member-login.ts'
@@ -241,7 +242,12 @@ export class Notifier {
       new BackgroundLoop('alerts', log, stepAlerts, {
         triggers: [
           ...[roster.changed, this.checks.changed, this.thresholds.changed],
-          watcher.watch((keys) => [keys.log, keys.settings, keys.scalarsChanged]),
+          watcher.watch((keys) => [
+            keys.log,
+            keys.settings,
+            keys.scalarsChanged,
+            keys.control(acceptanceSetting.key),
+          ]),
         ],
         minPauseMs: STEP_MS,
       }),

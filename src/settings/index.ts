@@ -16,7 +16,7 @@ export const SETTING_NAMES: readonly string[] = [
   'api-tokens',
   'backup-recipients',
   'snapshots',
-  'suppressions',
+  'acceptances',
   'validations',
   'sites',
   'thresholds',

@@ -1,9 +1,8 @@
 // Generated from src/settings/index.ts by `npm run docs`. Do not edit.
-import { acceptanceSetting } from './acceptances/schema.ts'
 import { apiTokenSetting } from './api-tokens/schema.ts'
 import { backupRecipientSetting } from './backup-recipients/schema.ts'
 import { snapshotSetting } from './snapshots/schema.ts'
-import { suppressionSetting } from './suppressions/schema.ts'
+import { acceptanceSetting } from './acceptances/schema.ts'
 import { validationSetting } from './validations/schema.ts'
 import { siteSetting } from './sites/schema.ts'
 import { thresholdSetting } from './thresholds/schema.ts'
@@ -15,7 +14,6 @@ export const storedSettings = [
   backupRecipientSetting,
   snapshotSetting,
   acceptanceSetting,
-  suppressionSetting,
   validationSetting,
   siteSetting,
   thresholdSetting,

@@ -138,7 +138,7 @@ export async function startThresholdStore() {
     /** Deletes all hosts, rules, labels and integrations. */
     async clear() {
       const data = await admin.keys(`${secrets.prefix}d:*`)
-      const named = ['thresholds', 'suppressions', 'devices', 'credentials'].map((key) => keys.control(key))
+      const named = ['thresholds', 'acceptances', 'devices', 'credentials'].map((key) => keys.control(key))
       await admin.del(...data, ...named, keys.settings, keys.labels)
     },
     async stop() {

@@ -1,6 +1,8 @@
 import type { AlertCheckpoint } from '../../../src/alerts/alert-store.ts'
 import type { AlertEngineStore } from '../../../src/alerts/engine.ts'
 import type { AlertingStatus, AlertMember } from '../../../src/protocol/alerts/alert.ts'
+import type { BindingEdit } from '../../../src/protocol/checks/continuous-checks.ts'
+import type { Acceptance } from '../../../src/settings/acceptances/schema.ts'
 import type { MemoryStore } from './memory-store.ts'
 
 /** A fake of the alert engine's Redis. */
@@ -12,6 +14,7 @@ export class MemoryAlertStore implements AlertEngineStore {
     state: { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
     record: { outages: new Map(), gaps: new Map(), recordedUntil: undefined },
   }
+  acceptances: Acceptance[] = []
   private readonly store: MemoryStore
 
   constructor(store: MemoryStore) {
@@ -22,6 +25,13 @@ export class MemoryAlertStore implements AlertEngineStore {
     this.saved = next
     const alerts = [...next.state.alerts.values()]
     this.store.alertOverview = { alerts, live: { status } }
+  }
+
+  async saveBindings(edits: readonly BindingEdit[]): Promise<void> {
+    this.acceptances = this.acceptances.map((stored) => {
+      const edit = edits.find(({ previous }) => previous === JSON.stringify(stored))
+      return edit ? (JSON.parse(edit.text) as Acceptance) : stored
+    })
   }
 
   listCheckMembers(selection: 'all' | 'accepted'): AlertMember[] {
@@ -35,6 +45,7 @@ export class MemoryAlertStore implements AlertEngineStore {
   readonly readRevision = async () => this.saved.revision
   readonly readStatus = async () => this.store.alertOverview.live?.status
   readonly readAcknowledged = async () => new Map()
+  readonly readAcceptances = async () => this.acceptances
   readonly readRestoreTime = async () => 0
   readonly readHosts = async () => this.store.hostnames
   readonly readRowKeys = async (table: string, host: string) => [...this.store.getTable(host, table).keys()]

@@ -83,6 +83,7 @@ export class SimulatedServer implements ScoredServer {
     const checks = new CheckSource(
       {
         query: (request) => this.query(request),
+        saveBindings: (edits) => this.alertStore.saveBindings(edits),
         applyBaselineEdit: async (edit) => store.applyBaselineEdit(edit),
         startLoop: (step) => {
           this.pollChecks = step
@@ -188,7 +189,7 @@ export class SimulatedServer implements ScoredServer {
       ...{
         store,
         history,
-        suppressions: none,
+        acceptances: async () => alertStore.acceptances,
         intent: async () => this.intent,
         customChecks: none,
         devices: none,

@@ -1,23 +1,54 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '../../base/platform/log.ts'
+import { formatIsoSeconds } from '../../base/text/parse/time.ts'
 import { type Alert, foldConditions } from '../../protocol/alerts/alert.ts'
 import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
-import { ApiError } from '../../protocol/messages/errors.ts'
+import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
+import { type Acceptance, toAcknowledgment } from '../../settings/acceptances/schema.ts'
 import { readAlerts } from '../../store/read/alerts.ts'
-import { openLocalStore } from '../core/forward-to-master.ts'
+import { type MasterForwardDeps, openLocalStore } from '../core/forward-to-master.ts'
+import { addAcceptance } from '../settings/acceptances/edits.ts'
 import { type BaselineRouteDeps, editBaseline } from './baseline.ts'
 
 const RESOLUTION_TIMEOUT_MS = 3000
 const POLL_INTERVAL_MS = 100
 const MAX_LISTED_ITEMS = 10
 
+export interface AlertRequest {
+  readonly id: string
+  readonly comment?: string
+  readonly forMs?: number
+}
+
+type AcceptanceDeps = BaselineRouteDeps & MasterForwardDeps
+
+/** Stores the acceptance of a firing alert. If it throws ApiError, nothing was changed. */
+export async function acceptAlert(deps: AcceptanceDeps, { id, comment, forMs }: AlertRequest, user: string) {
+  const alert = (await readAlerts(await openLocalStore(deps))).find((one) => one.id === id)
+  if (!alert) throw new ApiError(apiErrors.create('no-alert', { id }))
+  if (alert.state === 'pending' || alert.state === 'resolved')
+    throw new ApiError(apiErrors.create(`alert-${alert.state}`, { id }))
+  const created = Date.now()
+  const acceptance = await addAcceptance(deps, {
+    name: `alert-${id}`,
+    created,
+    by: `${user} on ${deps.self}`,
+    ...(comment !== undefined && { comment }),
+    ...(forMs !== undefined && { until: created + forMs }),
+    selector: { kind: 'alert', id, firedAt: alert.firedAt!, summary: alert.summary },
+  })
+  const outcome = await completeAcceptance(deps, id, acceptance, user)
+  return { id, acknowledgment: toAcknowledgment(acceptance), ...outcome }
+}
+
 /**
- * Follows up on a stored acceptance: takes the alert's losses out of the baseline, and says what was
- * accepted. It never rejects, because the alert closes whatever happens here.
+ * Takes the alert's losses out of the baseline, unless the acceptance has an end, and says what was accepted.
+ * It never rejects, because the alert closes whatever happens here.
  */
-export async function completeAcceptance(
+async function completeAcceptance(
   deps: BaselineRouteDeps,
   id: string,
+  { name, until }: Acceptance,
   user: string,
 ): Promise<{ readonly isResolved: boolean; readonly results: readonly CommandResult[] }> {
   const alert = await waitForResolution(deps, id).catch(() => undefined)
@@ -28,10 +59,13 @@ export async function completeAcceptance(
   const silentNodes = new Set(open.flatMap(({ scope, hostname }) => (scope === 'node' ? hostname : [])))
   const results = [
     ...(alert ? describeConditions(alert) : []),
-    ...(mayHaveLosses ? await acceptLosses(deps, id) : []),
+    ...(mayHaveLosses && until === undefined ? await acceptLosses(deps, id, name) : []),
     isResolved
       ? commandResults.create('alert-accepted', { id, user })
       : commandResults.create('alert-closing', { id }),
+    ...(until === undefined
+      ? []
+      : [commandResults.create('acceptance-ends', { end: formatIsoSeconds(until) })]),
     ...[...silentNodes].map((hostname) => commandResults.create('accepted-node-kept', { hostname })),
   ]
   return { isResolved, results }
@@ -49,8 +83,7 @@ async function waitForResolution(deps: BaselineRouteDeps, id: string): Promise<A
 
 function describeConditions(alert: Alert): CommandResult[] {
   const { rows, omitted } = foldConditions(alert)
-  // The acceptance itself clears the condition of a removed object.
-  const open = rows.filter(({ clearedAt = Infinity }) => clearedAt >= (alert.resolvedAt ?? Infinity))
+  const open = rows.filter(({ clearedAt }) => clearedAt === undefined)
   const listed = open.slice(0, MAX_LISTED_ITEMS)
   const count = open.length - listed.length + omitted
   return [
@@ -59,9 +92,9 @@ function describeConditions(alert: Alert): CommandResult[] {
   ]
 }
 
-async function acceptLosses(deps: BaselineRouteDeps, id: string): Promise<CommandResult[]> {
+async function acceptLosses(deps: BaselineRouteDeps, id: string, name: string): Promise<CommandResult[]> {
   try {
-    const { accepted, acceptedCount: count } = await editBaseline(deps, { alert: id })
+    const { accepted, acceptedCount: count } = await editBaseline(deps, { alert: id, name })
     if (count === 0) return []
     const listed = accepted.slice(0, MAX_LISTED_ITEMS)
     return [

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
+import { parseDuration } from '../../base/text/parse/time.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import { alertIdSchema, commentSchema } from '../../protocol/alerts/acknowledgment.ts'
 import {
@@ -18,7 +19,7 @@ import { commandResults } from '../../protocol/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { type MasterForwardDeps, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
 import { runTokenChange } from '../core/token-change.ts'
-import { completeAcceptance } from './alert-acceptance.ts'
+import { type AlertRequest, acceptAlert } from './alert-acceptance.ts'
 import type { BaselineRouteDeps } from './baseline.ts'
 
 export interface AcknowledgmentDeps extends MasterForwardDeps, BaselineRouteDeps {
@@ -30,6 +31,7 @@ export interface AcknowledgmentDeps extends MasterForwardDeps, BaselineRouteDeps
 interface AcknowledgmentRequest {
   readonly id?: unknown
   readonly comment?: unknown
+  readonly for?: unknown
 }
 
 const REFUSAL_CODES = { UNKNOWN: 'no-alert', PENDING: 'alert-pending', RESOLVED: 'alert-resolved' } as const
@@ -39,13 +41,10 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
   for (const [verb, route] of [
     ['ack', acknowledgeAlertRoute],
     ['unack', unacknowledgeAlertRoute],
-    ['accept', acceptAlertRoute],
   ] as const) {
     serveRoute(server, route, async ({ raw, body, input }, reply) => {
       const user = deps.resolvePerson(raw)
       const { id } = await editAcknowledgment(deps, verb, input, user)
-      if (verb === 'accept')
-        return replyWithCommandResults(reply, body, ...(await completeAcceptance(deps, id, user)).results)
       const result =
         verb === 'ack'
           ? commandResults.create('alert-acknowledged', { id, user })
@@ -53,15 +52,16 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
       return replyWithCommandResults(reply, body, result)
     })
   }
+  serveRoute(server, acceptAlertRoute, async ({ raw, body, input }, reply) => {
+    const { results } = await acceptAlert(deps, parseRequest(input), deps.resolvePerson(raw))
+    return replyWithCommandResults(reply, body, ...results)
+  })
   serveRoute(server, alertByTokenRoute, async ({ input }) => {
     const { token, address, do: verb, ...request } = input
-    const scope = verb === 'accept' ? 'accept' : 'acknowledge'
     const call = { token, address, action: `netq ${verb} alert`, request }
-    const { id, acknowledgment } = await runTokenChange(deps, scope, call, (user) =>
-      editAcknowledgment(deps, verb, request, user),
-    )
-    if (acknowledgment?.isAcceptance) {
-      const { isResolved, results } = await completeAcceptance(deps, id, acknowledgment.user)
+    if (verb === 'accept') {
+      const accept = (user: string) => acceptAlert(deps, parseRequest(request), user)
+      const { id, acknowledgment, isResolved, results } = await runTokenChange(deps, 'accept', call, accept)
       return {
         id,
         state: isResolved ? 'resolved' : 'acknowledged',
@@ -69,31 +69,45 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
         results: results.map(commandResults.toMessage),
       }
     }
+    const { id, acknowledgment } = await runTokenChange(deps, 'acknowledge', call, (user) =>
+      editAcknowledgment(deps, verb, request, user),
+    )
     return acknowledgment
       ? { id, state: 'acknowledged', acknowledgment: toAcknowledgmentJson(acknowledgment) }
       : { id, state: 'firing', acknowledgment: null }
   })
 }
 
-/** Resolves once a replica has the change. If it throws ApiError, nothing was changed. */
-async function editAcknowledgment(
-  deps: MasterForwardDeps,
-  verb: 'ack' | 'unack' | 'accept',
-  request: AcknowledgmentRequest,
-  user: string,
-): Promise<{ readonly id: string; readonly acknowledgment?: AlertAcknowledgment }> {
-  const id = alertIdSchema.safeParse(request.id).data?.replace(/^0+(?=\d)/, '')
+/** Throws ApiError. */
+export function parseAlertId(text: unknown): string {
+  const id = alertIdSchema.safeParse(text).data?.replace(/^0+(?=\d)/, '')
   if (id === undefined) throw new ApiError(apiErrors.create('bad-alert-id'))
+  return id
+}
+
+function parseRequest(request: AcknowledgmentRequest): AlertRequest {
+  const id = parseAlertId(request.id)
   const comment = commentSchema.safeParse(request.comment ?? '').data
   if (comment === undefined)
     throw new ApiError(apiErrors.create('bad-alert-comment', { maxChars: MAX_COMMENT_CHARS }))
-  const acknowledgment: AlertAcknowledgment = {
-    user,
-    time: Date.now(),
-    ...(comment !== '' && { comment }),
-    ...(verb === 'accept' && { isAcceptance: true }),
-  }
-  const edit = { id, ...(verb !== 'unack' && { acknowledgment }) }
+  const parsed = { id, ...(comment !== '' && { comment }) }
+  if (request.for === undefined) return parsed
+  const forMs = typeof request.for === 'string' ? parseDuration(request.for) : undefined
+  if (!forMs || !Number.isSafeInteger(forMs) || forMs < 0)
+    throw new ApiError(apiErrors.create('bad-acceptance-span'))
+  return { ...parsed, forMs }
+}
+
+/** Resolves once a replica has the change. If it throws ApiError, nothing was changed. */
+async function editAcknowledgment(
+  deps: MasterForwardDeps,
+  verb: 'ack' | 'unack',
+  request: AcknowledgmentRequest,
+  user: string,
+): Promise<{ readonly id: string; readonly acknowledgment?: AlertAcknowledgment }> {
+  const { id, comment } = parseRequest(request)
+  const acknowledgment = { user, time: Date.now(), ...(comment !== undefined && { comment }) }
+  const edit = { id, ...(verb === 'ack' && { acknowledgment }) }
   const { outcome } = await writeSetting(deps, 'alertAcknowledgment', edit)
   if (outcome !== 'OK') throw new ApiError(apiErrors.create(REFUSAL_CODES[outcome], { id }))
   return edit

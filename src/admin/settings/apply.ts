@@ -25,6 +25,7 @@ import { readAgentHosts } from '../../store/settings/devices.ts'
 import { openLocalStore, replyFromLocalStore } from '../core/forward-to-master.ts'
 import { requireTokenScope, runTokenChange } from '../core/token-change.ts'
 import { parseInWorker, rejectMistakes } from '../uploads/parse-worker.ts'
+import { type BindingDeps, bindPlannedSuppressions } from './acceptances/binding.ts'
 import { editSection } from './framework/edit-loop.ts'
 import type { SettingsDeps } from './framework/named-settings.ts'
 import {
@@ -40,7 +41,7 @@ import type { ConfigurationTask } from './worker-tasks.ts'
 /** Fewer than a command has, because planning a large file takes seconds. */
 const MAX_ATTEMPTS = 5
 
-interface ConfigurationDeps extends SettingsDeps {
+interface ConfigurationDeps extends SettingsDeps, BindingDeps {
   readonly audit: AuditRecorder
   readonly log: Logger
 }
@@ -113,8 +114,9 @@ async function applyRequest(
   const { stored, guards } = await readInitialized(deps)
   const inputs = { ...author, stored, agentHosts, now: Date.now() }
   const plan = await runTask<ConfigurationPlan>({ request, inputs })
-  const { result, records } = plan
-  if (!(await commitPlan(deps, context, plan, guards, actor)))
+  const { records, notes } = await bindPlannedSuppressions(deps, plan.records)
+  const result = { ...plan.result, warnings: [...plan.result.warnings, ...notes] }
+  if (!(await commitPlan(deps, context, { result, records }, guards, actor)))
     throw new EditConflictError(apiErrors.create('configuration-outdated'))
   const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
   if (records.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)

@@ -4,6 +4,7 @@ import { registerLimitRoutes } from './limits/handlers.ts'
 import { registerLabelRoutes } from './labels/handlers.ts'
 import { registerIntentRoutes } from './intent/handlers.ts'
 import { registerDeviceRoutes } from './devices/handlers.ts'
+import { registerSuppressionRoutes } from './acceptances/handlers.ts'
 import { registerSiteRoutes } from './sites/handlers.ts'
 import { registerThresholdRoutes } from './thresholds/handlers.ts'
 import { registerBlueprintRoutes } from './blueprint/handlers.ts'
@@ -18,6 +19,7 @@ export const settingHandlers = [
   registerLabelRoutes,
   registerIntentRoutes,
   registerDeviceRoutes,
+  registerSuppressionRoutes,
   registerSiteRoutes,
   registerThresholdRoutes,
   registerBlueprintRoutes,

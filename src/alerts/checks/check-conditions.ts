@@ -71,7 +71,9 @@ export class CheckConditions {
     return !test.unknownHosts.has(hostname) && !test.undecided.get(hostname)?.has(subject)
   }
 
-  private toTestState({ id, conditions, unknownHosts, undecided, isPartial }: TestReport): TestState {
+  private toTestState(report: TestReport): TestState {
+    const { id, unknownHosts, undecided, isPartial } = report
+    const conditions = [...report.conditions, ...(report.accepted ?? [])]
     const previous = this.tests.get(id)
     const earlier = previous?.active ?? new Map(this.inherited.get(id)?.map((one) => [one.key, one]))
     const active = new Map(conditions.map((one) => [one.key, continueCondition(one, earlier.get(one.key))]))

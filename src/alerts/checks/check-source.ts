@@ -9,6 +9,7 @@ import { NO_WIRING, type Wiring } from '../../protocol/alerts/diagnosis.ts'
 import { PAGE_DEADLINE_MS, REFRESH_MS, STALE_MS, STEP_MS } from '../../protocol/alerts/timing.ts'
 import type { BaselineEdit } from '../../protocol/checks/baseline.ts'
 import {
+  type BindingEdit,
   type CauseReply,
   type CheckProgress,
   digestConditionKey,
@@ -21,12 +22,13 @@ import type { QueryRequest } from '../../protocol/cluster/local-api.ts'
 import type { Outage } from '../../protocol/outages/outage.ts'
 import { runQueryRoute } from '../../protocol/query/routes.ts'
 import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../protocol/query/specs.ts'
-import { suppressionSetting } from '../../settings/suppressions/schema.ts'
+import { acceptanceSetting } from '../../settings/acceptances/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { KeySelector, StoreWatcher } from '../../store/client/store-watcher.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
+import { saveBindings } from './binding-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 import { ResultAges } from './result-ages.ts'
 
@@ -42,6 +44,7 @@ const MAX_EXPLAINED_CONDITIONS = 50
 export interface CheckSourceIo {
   query<T>(request: QueryRequest): Promise<T>
   applyBaselineEdit(edit: BaselineEdit): Promise<unknown>
+  saveBindings(edits: readonly BindingEdit[]): Promise<void>
   /** @param hurried ends the loop's sleep, as a change in the store must too */
   startLoop(step: LoopStep, hurried: Trigger): Pick<BackgroundLoop, 'stop'>
 }
@@ -49,7 +52,7 @@ export interface CheckSourceIo {
 /** The agents' heartbeats are not among them: a change of status is written to the log. */
 const listCheckInputs: KeySelector = (keys) => [
   ...[keys.log, keys.hosts, keys.unaccepted, keys.labels, keys.baseline],
-  ...[keys.checks, keys.blueprint, keys.intent, keys.control(suppressionSetting.key)],
+  ...[keys.checks, keys.blueprint, keys.intent, keys.control(acceptanceSetting.key)],
 ]
 
 /** @param connect returns a connection to the local Redis that may write the baseline */
@@ -63,6 +66,7 @@ export function createCheckSource(
   const io: CheckSourceIo = {
     query: (request) => callRoute(paths.netqdSocket, runQueryRoute, request, QUERY_TIMEOUT_MS, limits),
     applyBaselineEdit: async (edit) => applyBaselineEdit((await connect()).redis, edit),
+    saveBindings: async (edits) => saveBindings(await connect(), edits),
     startLoop: (step, hurried) =>
       new BackgroundLoop('continuous checks', log, step, {
         triggers: [hurried, store.watch(listCheckInputs)],
@@ -286,14 +290,18 @@ export class CheckSource implements ConditionSource {
     }
   }
 
-  private adopt(progress: CheckProgress): Promise<void> {
+  private async adopt(progress: CheckProgress): Promise<void> {
     const reports = [...this.heldReports.values()].filter(({ id }) => !progress.behind?.includes(id))
     for (const { id } of reports) this.heldReports.delete(id)
     this.conditions.update({ ...progress, reports })
     this.results = progress.results
     this.watermark = progress.watermark ?? this.watermark
     this.role = 'master'
-    return this.baseline.save(progress.baselineEdit)
+    await this.baseline.save(progress.baselineEdit)
+    if (!progress.bindingEdits) return
+    await this.io
+      .saveBindings(progress.bindingEdits)
+      .catch((error: unknown) => this.log.warning(`cannot update the suppressions: ${errorMessage(error)}`))
   }
 
   private query<T>(args: Readonly<Record<string, string>>, question = CONTINUOUS_CHECKS_QUERY): Promise<T> {

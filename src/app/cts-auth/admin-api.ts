@@ -12,6 +12,7 @@ import { TokenUseTracker } from '../../admin/access/token-use.ts'
 import { createAdminApi } from '../../admin/admin-server.ts'
 import { registerAcknowledgmentRoutes } from '../../admin/alerts/alert-acknowledgment.ts'
 import { registerBaselineRoutes } from '../../admin/alerts/baseline.ts'
+import { registerUnacceptRoutes } from '../../admin/alerts/unaccept.ts'
 import { registerChangeGateRoutes } from '../../admin/change-gate/routes.ts'
 import { registerJoinRoutes } from '../../admin/cluster/join-server.ts'
 import { registerRenewIdentityRoute } from '../../admin/cluster/renew-identity.ts'
@@ -157,12 +158,13 @@ function registerSettingsRoutes(
   const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCustomCheckRoute(api, settingsDeps, customChecks)
-  registerConfigurationRoutes(api, { ...settingsDeps, audit, log })
+  registerConfigurationRoutes(api, { ...settingsDeps, paths, audit, log })
   registerNodeSetupRoutes(api, { ...settingsDeps, paths, address: control.addresses.address })
   registerAgentLoginRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
   registerAcknowledgmentRoutes(api, { ...settingsDeps, paths, log, audit, resolvePerson })
+  registerUnacceptRoutes(api, { ...settingsDeps, paths, log, audit, resolvePerson })
   registerChangeGateRoutes(api, {
     ...settingsDeps,
     paths,

@@ -87,25 +87,24 @@ export interface CheckResult {
 /** Returns true if the test with this number should run. */
 export type TestSelector = (number: number) => boolean
 
-/** Returns the name of the suppression that matches a failure, if any. */
-export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
+/** Returns the pattern or the alert with which a failure was accepted, if any. */
+export type AcceptanceLookup = (
+  failure: CheckFinding,
+  test: number,
+) => { readonly suppressedBy: string } | { readonly alertId: string } | undefined
 
 /** Evaluates the selected tests of a check on the given hosts. */
 export function evaluateCheck(...args: Parameters<typeof evaluateTests>): CheckResult {
   return runToEnd(evaluateTests(...args))
 }
 
-/**
- * Like `evaluateCheck`, but yields each test before it runs. The caller may pass it a newer snapshot.
- * @param findAcceptance returns the ID of the alert with which a failure was accepted, if any
- */
+/** Like `evaluateCheck`, but yields each test before it runs. The caller may pass it a newer snapshot. */
 export function* evaluateTests(
   check: CheckDefinition,
   snapshot: NetworkState,
   hostnames: readonly string[],
   isSelected: TestSelector,
-  findSuppression: SuppressionLookup,
-  findAcceptance?: (failure: CheckFinding) => string | undefined,
+  findAcceptance: AcceptanceLookup,
 ): Generator<CheckTest, CheckResult, NetworkState | undefined> {
   const failed: CheckFinding[] = []
   const suppressed: SuppressedFailure[] = []
@@ -160,13 +159,12 @@ export function* evaluateTests(
       for (const testFinding of extra ? [...outcome.findings, extra] : outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
-        const suppressedBy = isFailure ? findSuppression(finding, number) : undefined
-        const alertId = isFailure ? findAcceptance?.(finding) : undefined
-        if (suppressedBy !== undefined) suppressed.push({ ...finding, suppressedBy })
-        else if (alertId !== undefined) accepted.push({ ...finding, alertId })
+        const acceptance = isFailure ? findAcceptance(finding, number) : undefined
+        if (acceptance && 'alertId' in acceptance) accepted.push({ ...finding, ...acceptance })
+        else if (acceptance) suppressed.push({ ...finding, ...acceptance })
         else if (isFailure) failed.push(finding)
         else unknownByTest.push(finding)
-        if (suppressedBy === undefined && alertId === undefined) counts[finding.verdict]++
+        if (!acceptance) counts[finding.verdict]++
       }
     }
     for (const limit of (predictsPaths(test) && hostnames.length > 0 && check.listLimits?.(snapshot)) || []) {

@@ -1,17 +1,16 @@
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { AlertMember } from '../../protocol/alerts/alert.ts'
 import type { StoreReader } from '../../protocol/read-model.ts'
+import type { Acceptance } from '../../settings/acceptances/schema.ts'
 import type { ExpectedCable } from '../../settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../settings/custom-checks/schema.ts'
 import type { IntentRule } from '../../settings/intent/schema.ts'
-import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
 
 /** The data that checks can read. The methods reject while their source is unavailable. */
 export interface CheckSources {
   readonly store: StoreReader
   readonly history: HistoryAccess
-  /** Rules for failures that checks should ignore. */
-  suppressions(): Promise<readonly CheckSuppression[]>
+  acceptances(): Promise<readonly Acceptance[]>
   /** The checks' current conditions. Absent for an earlier time, because the history lacks them. */
   alertMembers?(selection: 'all' | 'accepted'): Promise<readonly AlertMember[]>
   /** The expected topology, or undefined if none is configured. */

@@ -14,7 +14,6 @@ import {
 } from '../../protocol/checks/continuous-checks.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
-import type { CheckSuppression } from '../../settings/suppressions/schema.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -25,17 +24,17 @@ import {
   toVerdict,
 } from '../engine/evaluate.ts'
 import type { CheckSources } from '../engine/sources.ts'
-import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
 import { type CheckDefinition, type CheckTest, predictsPaths } from '../engine/types.ts'
 import { interfacesCheck } from '../interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../link-flaps.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
-import { AcceptedFailures } from './accepted-failures.ts'
+import { AcceptanceMatcher, ActiveAcceptances } from './acceptance-matcher.ts'
+import { buildReportWithAccepted } from './accepted-report.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
 import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { PathWatcher } from './path-watcher.ts'
-import { buildTestReport } from './test-report.ts'
+import { SuppressionWatcher } from './suppression-watcher.ts'
 import { type TestKind, TestSchedule } from './test-schedule.ts'
 import { WiringWatcher } from './wiring-watcher.ts'
 
@@ -77,7 +76,7 @@ interface MonitoredTest {
 interface TestOutcome {
   readonly time: number
   readonly counts: CheckResult['tests'][number]
-  /** The failures in `counts` that are accepted. They remain conditions, or their acceptance would end. */
+  /** The further failures that are accepted. */
   readonly accepted: number
   /** Identifies the unknown findings, which several tests of a check may share. */
   readonly unknownKeys: readonly string[]
@@ -91,8 +90,7 @@ interface CheckContext {
   readonly readAt: number
   readonly agents: readonly AgentRecord[]
   readonly statuses: string
-  readonly suppressions: readonly CheckSuppression[]
-  readonly accepted: AcceptedFailures
+  readonly acceptances: ActiveAcceptances
   /** Changes whenever a result may. */
   readonly signature: string
 }
@@ -105,6 +103,7 @@ export class CheckMonitor {
   private baseline = new BaselineWatcher()
   private wiring = new WiringWatcher()
   private paths = new PathWatcher()
+  private suppressions = new SuppressionWatcher()
   private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
@@ -189,6 +188,9 @@ export class CheckMonitor {
     const results = [...this.results.values()].filter((result) => result !== undefined)
     const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
     const coverage = this.paths.takeCoverage(pathTestIds, at)
+    const listTestIds = (check: string) =>
+      [...this.tests].flatMap(([testId, { name }]) => (name === check ? testId : []))
+    const bindingEdits = this.suppressions.listEdits(this.context!.acceptances, listTestIds, at)
     return {
       tests: [...this.tests].map(([id, { name, test }]) => ({
         id,
@@ -201,6 +203,7 @@ export class CheckMonitor {
       behind: this.schedule.listBehind(),
       results,
       ...(baselineEdit && { baselineEdit }),
+      ...(bindingEdits.length > 0 && { bindingEdits }),
       ...(wiring && { wiring }),
       ...(coverage && { coverage }),
       hasMore: hasMore || this.isLearningTurn,
@@ -255,6 +258,7 @@ export class CheckMonitor {
     this.baseline = new BaselineWatcher()
     this.wiring = new WiringWatcher()
     this.paths = new PathWatcher()
+    this.suppressions = new SuppressionWatcher()
     this.live.onChange = (change, inputs) => this.paths.noteChange(change, inputs)
     this.unsent = { reports: [] }
     this.outcomes.clear()
@@ -280,11 +284,11 @@ export class CheckMonitor {
     this.removalCount = this.live.removalCount
     if (previous && isIntact && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length)
       return
-    const [agents, health, suppressions, blueprint, customChecks, intent] = await Promise.all([
+    const [agents, health, records, blueprint, customChecks, intent] = await Promise.all([
       ...([sources.store.agents(), sources.store.health()] as const),
-      ...([sources.suppressions(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),
+      ...([sources.acceptances(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),
     ])
-    const accepted = new AcceptedFailures(await sources.alertMembers?.('accepted'))
+    const acceptances = new ActiveAcceptances(records, await sources.alertMembers?.('accepted'), at)
     this.paths.noteAgents(agents, at)
     const statuses = listStatuses(agents, health, at)
     const describeAgent = ({ hostname, info, labels, unaccepted }: AgentRecord) => [
@@ -296,17 +300,15 @@ export class CheckMonitor {
       Object.keys(info.leftOut ?? {}),
       ...describeDevice(info),
     ]
-    const active = suppressions.filter((rule) => isSuppressionActive(rule, at))
     const signature = JSON.stringify([
       statuses,
       agents.map(describeAgent),
-      active,
-      accepted.signature,
+      acceptances.signature,
       blueprint,
       customChecks,
       intent,
     ])
-    this.context = { readAt: now, agents, statuses, suppressions, accepted, signature }
+    this.context = { readAt: now, agents, statuses, acceptances, signature }
     if (signature === previous?.signature) return
     this.tests = await listTests(this.checks, {
       ...sources,
@@ -371,7 +373,8 @@ export class CheckMonitor {
     const snapshot = await this.addTestData(test, model, small, sources)
     const number = check.tests.indexOf(test)
     const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
-    const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at, snapshot)
+    const { acceptances } = this.context!
+    const matcher = new AcceptanceMatcher(acceptances, name, snapshot)
     const hostnames = [...snapshot.hostnames, ...extraNodes]
     let readsClock = test.usesHistory === true
     const observer = {
@@ -382,15 +385,10 @@ export class CheckMonitor {
       },
     }
     const evaluate = (state: NetworkState, nodes: readonly string[]) =>
-      evaluateCheck(check, state, nodes, (other) => other === number, findSuppression)
+      evaluateCheck(check, state, nodes, (other) => other === number, matcher.findAcceptance)
     const toReport = (result: CheckResult, state: NetworkState) =>
-      buildTestReport(
-        name,
-        test.name,
-        result,
-        state,
-        this.peers!,
-        (one) => findSuppression(one, number) !== undefined,
+      buildReportWithAccepted(name, test.name, result, state, this.peers!, (one) =>
+        matcher.findPattern(one, number),
       )
     const journal = this.paths.summarize(id, snapshot.at)
     const missed = (journal?.missed ?? []).map(({ snapshot: state, changedAt }) => {
@@ -399,6 +397,9 @@ export class CheckMonitor {
     })
     const result = snapshot.observe(observer, () => evaluate(snapshot, hostnames))
     const { report, findings } = toReport(result, snapshot)
+    const failing = [...result.failed, ...result.accepted, ...result.suppressed]
+    const unverified = result.unknownByTest.filter(({ listParts }) => listParts)
+    this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
     // A repair sends no alert that a deferred test could delay, and may have ended its failures too.
@@ -408,7 +409,7 @@ export class CheckMonitor {
     this.outcomes.set(id, {
       time: snapshot.at,
       counts: result.tests[number]!,
-      accepted: result.failed.filter((one) => this.context!.accepted.listAlerts(name, one).length > 0).length,
+      accepted: result.accepted.length + result.suppressed.length,
       unknownKeys,
       isUndecided,
       findings,
@@ -416,8 +417,8 @@ export class CheckMonitor {
     const toInput = (table: string) => (model.isSelected(table) ? toSelectedInput(table) : table)
     const inputs = new Set(test.selectRows ? [...reads, 'baseline'].map(toInput) : reads)
     const isRepeated = test.usesHistory
-      ? result.verdict !== 'passed'
-      : test.selectRows && result.failed.length + findings.size > 0
+      ? result.verdict !== 'passed' || failing.length > 0
+      : test.selectRows && failing.length + findings.size > 0
     const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
     const isPending = result.unknownByTest.some((finding) => finding.isPending)
     const refreshMs = isRepeated || isPending ? FAILING_REFRESH_MS : usualRefreshMs
@@ -448,7 +449,7 @@ export class CheckMonitor {
     const judgedByTest = outcomes.map(({ counts }) => counts.judged)
     const judged = tests[0]![1].check.hasDisjointTests ? sum(judgedByTest) : Math.max(...judgedByTest)
     const accepted = sum(outcomes.map((outcome) => outcome.accepted))
-    const failed = sum(outcomes.map(({ counts }) => counts.failed)) - accepted
+    const failed = sum(outcomes.map(({ counts }) => counts.failed))
     const unknown = new Set(outcomes.flatMap(({ unknownKeys }) => unknownKeys)).size
     if (judged + failed + unknown === 0) return undefined
     const verdict = toVerdict(

@@ -2,6 +2,7 @@ import { MAX_COMMENT_CHARS } from '../../protocol/alerts/alert.ts'
 import {
   acceptAlertRoute,
   acknowledgeAlertRoute,
+  unacceptRoute,
   unacknowledgeAlertRoute,
 } from '../../protocol/alerts/routes.ts'
 import { addSilenceRoute, endSilenceRoute } from '../../protocol/notifier/routes.ts'
@@ -31,6 +32,27 @@ export const alertCommands: AdminCommandSpecs = {
     examples: ["netq accept alert 12 comment 'server02 is retired'"],
     route: acceptAlertRoute,
     body: (args) => ({ id: args['alert-id'], comment: args.remark }),
+  },
+  'accept alert <alert-id> for <span> [comment <remark>...]': {
+    summary: 'Close a firing alert for a set duration, after which what still fails pages again',
+    values: { remark: `up to ${MAX_COMMENT_CHARS} characters, shown with the alert` },
+    examples: ['netq accept alert 12 for 2d'],
+    route: acceptAlertRoute,
+    body: (args) => ({ id: args['alert-id'], for: args.span, comment: args.remark }),
+  },
+  'unaccept alert <alert-id>': {
+    summary: 'Undo the acceptance of an alert, so that what still fails pages again',
+    route: unacceptRoute,
+    body: (args) => ({ alert: args['alert-id'] }),
+  },
+  'unaccept <name>': {
+    summary: 'Undo an acceptance of any kind, and restore what it removed from the baseline',
+    values: {
+      name: { description: 'name, as listed by netq show acceptances', completeFrom: 'acceptances' },
+    },
+    examples: ['netq unaccept loss-3fa91c'],
+    route: unacceptRoute,
+    body: ({ name }) => ({ name }),
   },
   'unack alert <alert-id>': {
     summary: 'Remove the acknowledgment of an alert',

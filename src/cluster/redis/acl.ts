@@ -50,11 +50,11 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
       `%R~${prefix}* -@all +@read +@connection +info +role -keys`,
     ),
     // Read access, plus the writes of netq_observe, netq_notified, netq_alerts, netq_baseline,
-    // netq_cable_balances and, until the migration, the last release's netq_settings.
+    // netq_cable_balances, netq_configure and, until the migration, the last release's netq_settings.
     formatUser(
       NOTIFIER_USER,
       listPasswordHashes(secrets, 'notifier'),
-      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log ~${buildStoreKeys(prefix).cableBalances('*')} resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
+      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline', 'acceptances'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log ~${buildStoreKeys(prefix).cableBalances('*')} resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
     ),
     // Replication, which exposes all data.
     formatUser(

@@ -5,14 +5,13 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import type { BaselineRows } from '../../protocol/checks/baseline.ts'
+import { type BaselineRows, UNDO_KEY_PREFIX } from '../../protocol/checks/baseline.ts'
 import type { BaselineSource, DestinationKey } from './baseline-keys.ts'
 import { type Expectation, type Expectations, formatRows, parseJson, parseRow } from './baseline-rows.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** The oldest entries give way. Redis accepts a row of 4 MiB. */
 export const UNDO_LIMITS = { entries: 2000, chars: 3 * 2 ** 20 }
-const KEY_PREFIX = 'undo '
 const NO_EXPECTATIONS: Expectations = new Map()
 const NO_SOURCES: ReadonlySet<BaselineSource> = new Set()
 
@@ -33,7 +32,7 @@ const entrySchema = z.object({
   isIncomplete: z.boolean().optional(),
 })
 
-export const isUndoKey = (key: string): boolean => key.startsWith(KEY_PREFIX)
+export const isUndoKey = (key: string): boolean => key.startsWith(UNDO_KEY_PREFIX)
 
 /** It is immutable. */
 export class UndoLog {
@@ -46,7 +45,7 @@ export class UndoLog {
 
   static parse(rows: BaselineRows): UndoLog {
     const own = [...rows].filter(([key]) => isUndoKey(key))
-    return new UndoLog(own.map(([key, text]) => [key.slice(KEY_PREFIX.length), parseEntry(text)]))
+    return new UndoLog(own.map(([key, text]) => [key.slice(UNDO_KEY_PREFIX.length), parseEntry(text)]))
   }
 
   /** False if `revert` cannot put back all that the acceptance has changed. */
@@ -107,7 +106,7 @@ export class UndoLog {
       const whole = formatEntry(entry)
       const text = whole.length <= freeChars ? whole : formatEntry(toIncomplete(entry.order))
       freeChars -= text.length
-      rows.set(KEY_PREFIX + name, text)
+      rows.set(UNDO_KEY_PREFIX + name, text)
     }
     return rows
   }

@@ -3,7 +3,9 @@ import { describeTokenCaller } from '../core/route.ts'
 
 /** The handler checks the values, with the same errors for the CLI and the REST API. */
 const buildAlertSchema = (z: Zod) =>
-  z.object({ id: z.unknown().optional(), comment: z.unknown().optional() }).catch({})
+  z
+    .object({ id: z.unknown().optional(), comment: z.unknown().optional(), for: z.unknown().optional() })
+    .catch({})
 
 export const acknowledgeAlertRoute = {
   path: '/v1/alerts/ack',
@@ -36,8 +38,28 @@ export const alertByTokenRoute = {
       do: z.enum(['ack', 'unack', 'accept']),
       id: z.string().max(100),
       comment: z.unknown().optional(),
+      for: z.unknown().optional(),
     }),
   invalid: 'invalid acknowledgment',
+} satisfies AdminRoute
+
+const buildUnacceptSchema = (z: Zod) =>
+  z.union([z.object({ name: z.string().min(1).max(100) }), z.object({ alert: z.string().max(100) })])
+
+export const unacceptRoute = {
+  path: '/v1/acceptances/delete',
+  role: 'operator',
+  auditName: 'netq unaccept',
+  schema: buildUnacceptSchema,
+  invalid: 'invalid name of an acceptance',
+} satisfies AdminRoute
+
+export const unacceptByTokenRoute = {
+  path: '/v1/acceptances/by-token',
+  role: 'service',
+  auditName: 'undoing an acceptance by API token',
+  schema: (z) => z.object({ ...describeTokenCaller(z), request: buildUnacceptSchema(z) }),
+  invalid: 'invalid name of an acceptance',
 } satisfies AdminRoute
 
 /** `id` is that of one loss, or `all`. */

@@ -39,3 +39,6 @@ export interface BaselineEditReply {
   /** Set if an acceptance is undone, and what it had removed was not kept in full. */
   readonly isIncomplete?: true
 }
+
+/** Followed by the name of an acceptance: the row that has what it removed. */
+export const UNDO_KEY_PREFIX = 'undo '

@@ -22,6 +22,8 @@ export interface TestReport {
   /** See `formatTestId`. */
   readonly id: string
   readonly conditions: readonly AlertCondition[]
+  /** The further conditions that a pattern covers. Each has `acceptedBy`. */
+  readonly accepted?: readonly AlertCondition[]
   /** The hosts that the test could not evaluate. */
   readonly unknownHosts: readonly string[]
   /** Further items that have not passed: they are unknown, or failed beyond the limit on conditions. */
@@ -41,6 +43,15 @@ export interface ListedTest {
   readonly isSlow?: boolean
 }
 
+/** Changes the findings of a suppression, if its record is still `previous`. */
+export interface BindingEdit {
+  readonly name: string
+  readonly previous: string
+  readonly text: string
+  /** Set if it had none stored: their number. */
+  readonly boundCount?: number
+}
+
 export interface CheckProgress {
   /** All current tests. Those of a deleted blueprint or custom check are absent. */
   readonly tests: readonly ListedTest[]
@@ -56,6 +67,8 @@ export interface CheckProgress {
   readonly verdicts?: Readonly<Record<string, Verdict>>
   /** What the monitor has learned. It is offered again until the store has it. */
   readonly baselineEdit?: BaselineEdit
+  /** Likewise. */
+  readonly bindingEdits?: readonly BindingEdit[]
   /** Only in the first reply, and after a change. */
   readonly wiring?: Wiring
   /** Absent while a test of paths has no complete result. */

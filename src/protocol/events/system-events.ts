@@ -197,6 +197,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
  * | `accepted` | {hosts, separated by spaces}: those that the migration from store format 1 left accepted |
+ * | `suppressions` | {list, at}: those that the monitor has bound, each with its number of failures |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
@@ -219,6 +220,7 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   if (kind === AUDIT_SYSLOG_KEY) return toAuditSyslogEvent(buildEvent, change)
   if (kind === AUDIT_FAILURE_KEY) return toAuditFailureEvent(buildState, change)
   if (kind === 'held') return toThrottlingEvent(buildAs('throttling'), ip, change)
+  if (kind === BOUND_SUPPRESSIONS_KEY) return toBoundSuppressionsEvent(buildEvent, change)
   if (kind === 'accepted') return toAcceptedHostsEvent(buildEvent, change)
   if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildState, kind, change)
   return undefined
@@ -359,6 +361,15 @@ function toAcceptedHostsEvent(buildEvent: EventBuilder, { before, after }: Table
     'INFO',
     `hosts from before the upgrade stay accepted (${hosts.length}): ${list}; ${advice}`,
   )
+}
+
+export const BOUND_SUPPRESSIONS_KEY = 'suppressions'
+
+function toBoundSuppressionsEvent(buildEvent: EventBuilder, { after }: TableChange) {
+  if (typeof after?.list !== 'string') return undefined
+  const list = truncatePrintable(after.list, MAX_REVIEWED_HOSTS_CHARS)
+  const subject = 'suppressions without an end now cover only this many present failures, until they clear'
+  return buildEvent('INFO', `${subject}: ${list}; review them in netq show acceptances`)
 }
 
 function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {

@@ -281,12 +281,7 @@ export const queryWarnings = defineCatalog({
   'suppression-over': defineMessage(
     { name: safeTextSchema, failures: numberFactSchema },
     (f) =>
-      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq del suppression ${toPrintable(f.name)}`,
-  ),
-  'suppression-ended': defineMessage(
-    { name: safeTextSchema },
-    (f) =>
-      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq del suppression ${toPrintable(f.name)}`,
+      `SUPPRESSED: suppression ${toPrintable(f.name)} does not cover ${pluralize(f.failures, 'failure')} that began or got worse after it was added.`,
   ),
 
   // Agents.

@@ -117,6 +117,10 @@ export const builtinQueries = withNames({
     usage: 'show silences [count] [json]',
     summary: 'Show the active and scheduled silences, and the nodes that each one matches',
   },
+  acceptances: {
+    usage: 'show acceptances [count] [json]',
+    summary: 'Show the accepted alerts and losses, the suppressions, and what planned changes expect',
+  },
   'change-list': {
     usage: 'change list [count] [json]',
     summary: 'List the planned changes and their results, newest first',
@@ -277,6 +281,12 @@ export const CONTINUOUS_CHECKS_QUERY = 'continuous-checks'
  */
 export const EDIT_BASELINE_QUERY = 'edit-baseline'
 
+/**
+ * The internal query for the failures that the pattern of a suppression matches now. Its argument `selector`
+ * is JSON, and it returns the `findings` that the record stores.
+ */
+export const MATCH_SUPPRESSION_QUERY = 'match-suppression'
+
 /** The internal query for the probable cause of the recent outage `id`. It returns a `CauseReply`. */
 export const OUTAGE_CAUSE_QUERY = 'outage-cause'
 
@@ -290,6 +300,7 @@ export const EVALUATE_CHANGE_QUERY = 'evaluate-change'
 export const INTERNAL_QUERIES: ReadonlyMap<string, QueryQueueClass> = new Map([
   [CONTINUOUS_CHECKS_QUERY, 'continuous'],
   [EDIT_BASELINE_QUERY, 'continuous'],
+  [MATCH_SUPPRESSION_QUERY, 'compared'],
   [OUTAGE_CAUSE_QUERY, 'past'],
   [EVALUATE_CHANGE_QUERY, 'past'],
 ])
@@ -312,7 +323,7 @@ export const requiresHistory = (request: QueryRequest): boolean =>
 /** True for a query that the thread with the model of the present runs. The others would hold up alerts. */
 export function usesLiveModel(request: QueryRequest): boolean {
   const { question, args } = request
-  if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return true
+  if ([CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY, MATCH_SUPPRESSION_QUERY].includes(question)) return true
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
   const solvesPairs =
     question === builtinQueries.endpoints.name ||

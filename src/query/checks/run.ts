@@ -5,9 +5,8 @@ import {
   isCutShort,
   WHOLE_NETWORK,
 } from '../../checks/engine/evaluate.ts'
-import { SuppressionFilter } from '../../checks/engine/suppression.ts'
 import type { CheckDefinition, CheckTest } from '../../checks/engine/types.ts'
-import { AcceptedFailures } from '../../checks/monitor/accepted-failures.ts'
+import { AcceptanceMatcher, ActiveAcceptances } from '../../checks/monitor/acceptance-matcher.ts'
 import { listBaselineWarnings } from '../../checks/reachability.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
@@ -44,14 +43,14 @@ export async function runChecks(
   sources: QueryDataSources,
   at: number,
 ): Promise<CheckRun> {
-  const { store, suppressions, servers, lease } = sources
+  const { store, acceptances, servers, lease } = sources
   const needsServers = checks.some(isServerCheck)
   const extraWarnings: QueryWarning[] = []
-  const [agents, health, suppressed, members, view] = await Promise.all([
+  const [agents, health, records, members, view] = await Promise.all([
     store.agents(),
     store.health(),
-    // History can be checked while the store is down. No failures are suppressed then.
-    suppressions().catch(() => []),
+    // History can be checked while the store is down. No failures are accepted then.
+    acceptances().catch(() => []),
     sources.alertMembers?.('accepted').catch(() => []),
     needsServers
       ? servers().catch((error: unknown) => {
@@ -128,19 +127,12 @@ export async function runChecks(
   const nodes = [...hostnames, ...unknownHosts]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
-  const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at, snapshot))
-  const accepted = new AcceptedFailures(members)
+  const active = new ActiveAcceptances(records, members, at)
+  const matchers = checks.map(({ line }) => new AcceptanceMatcher(active, toCheckName(line), snapshot))
   const results: CheckResult[] = []
   for (const [i, check] of checks.entries()) {
     const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
-    const steps = evaluateTests(
-      check,
-      snapshot,
-      hosts,
-      selectors[i]!,
-      filters[i]!.findSuppression,
-      (failure) => accepted.listAlerts(toCheckName(check.line), failure)[0],
-    )
+    const steps = evaluateTests(check, snapshot, hosts, selectors[i]!, matchers[i]!.findAcceptance)
     let step = steps.next()
     while (!step.done) step = steps.next(await prepareTest(step.value))
     results.push(step.value)
@@ -166,7 +158,7 @@ export async function runChecks(
           tests.flatMap(({ needs }) => needs),
         )
       : []),
-    ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
+    ...matchers.flatMap((matcher) => matcher.buildWarnings()),
   ]
   return { snapshot: reported, results, warnings }
 }
@@ -194,5 +186,3 @@ function listExtraNodes(check: CheckDefinition, { hostname, args }: QueryParams,
 }
 
 const isServerCheck = ({ target }: CheckDefinition) => target === 'servers'
-const isUnscoped = ({ hostname, args }: QueryParams) =>
-  [hostname, args.hostnames, args.tests, args.vrf].every((value) => value === undefined)

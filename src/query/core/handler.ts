@@ -11,6 +11,7 @@ import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../protocol/messages/query-warnings.ts'
 import type { OutageState } from '../../protocol/outages/outage.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
+import type { AcceptanceUse } from '../../settings/acceptances/schema.ts'
 import type { Device } from '../../settings/devices/schema.ts'
 import type { StoredLabels } from '../../settings/labels/schema.ts'
 import type { NamedSnapshot } from '../../settings/snapshots/schema.ts'
@@ -50,6 +51,7 @@ export interface QueryParams extends Omit<QueryRequest, 'question'> {
 
 /** The data that handlers can read. The methods reject while their source is unavailable. */
 export interface QueryDataSources extends CheckSources {
+  acceptanceUses(at: number): Promise<readonly AcceptanceUse[]>
   readonly statistics: StatsStore
   readonly samples: SampleAccess
   storedLabels(): Promise<StoredLabels>

@@ -35,6 +35,7 @@ import {
   configurationObjectRoute,
   configurationRoute,
   configurationSchemaRoute,
+  namedAcceptanceRoute,
   type RestWriteRoute,
   silenceRoute,
   silencesRoute,
@@ -155,8 +156,11 @@ function buildAlertPaths(): object {
   const shared = describe(acknowledgmentRoute, 'Repeating the request is harmless.', {
     state: createEnumSchema('firing', 'acknowledged'),
   })
-  const body = createObjectSchema({ comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS } })
+  const comment = { ...stringSchema, maxLength: MAX_COMMENT_CHARS }
+  const body = createObjectSchema({ comment })
   const requestBody = { required: false, content: { 'application/json': { schema: body } } }
+  const span = { ...stringSchema, description: 'a duration such as 2h' }
+  const timedBody = { ...createObjectSchema({ comment, for: span }), required: [] }
   const message = createObjectSchema({
     code: stringSchema,
     facts: openObjectSchema,
@@ -171,12 +175,37 @@ function buildAlertPaths(): object {
       post: {
         operationId: 'accept-alert',
         summary: 'Close a firing alert by accepting the present state',
-        ...describe(acceptanceRoute, 'It cannot be undone.', {
+        ...describe(acceptanceRoute, 'With `for`, it ends after that time.', {
           state: createEnumSchema('resolved', 'acknowledged'),
           results: { type: 'array', items: message },
         }),
-        requestBody,
+        requestBody: { required: false, content: { 'application/json': { schema: timedBody } } },
       },
+      delete: describeUndo(acceptanceRoute, 'id', 'unaccept-alert', 'Undo the acceptance of an alert'),
+    },
+    [namedAcceptanceRoute.path]: {
+      delete: describeUndo(namedAcceptanceRoute, 'name', 'unaccept', 'Undo an acceptance of any kind'),
+    },
+  }
+}
+
+function describeUndo(
+  route: RestWriteRoute,
+  parameter: string,
+  operationId: string,
+  summary: string,
+): object {
+  const schema = createObjectSchema({ results: { type: 'array', items: messageJsonSchema } })
+  return {
+    operationId,
+    summary,
+    description: describeScope(route),
+    parameters: [{ name: parameter, in: 'path', required: true, schema: stringSchema }],
+    responses: {
+      200: { description: 'The change is replicated.', content: { 'application/json': { schema } } },
+      ...problemResponseRefs,
+      404: buildProblemResponse('Unknown acceptance.'),
+      409: buildProblemResponse('A server runs an older release.'),
     },
   }
 }

@@ -17,6 +17,7 @@ export const acknowledgmentRoute: RestWriteRoute = {
   scope: 'acknowledge',
 }
 export const acceptanceRoute: RestWriteRoute = { path: '/api/v1/alerts/{id}/acceptance', scope: 'accept' }
+export const namedAcceptanceRoute: RestWriteRoute = { path: '/api/v1/acceptances/{name}', scope: 'accept' }
 
 export const changeRoute: RestWriteRoute = { path: '/api/v1/change/{name}', scope: 'change' }
 export const changeBeginRoute: RestWriteRoute = { path: '/api/v1/change/{name}/begin', scope: 'change' }

@@ -18,12 +18,13 @@ import {
   CONTINUOUS_CHECKS_QUERY,
   EDIT_BASELINE_QUERY,
   hasLiveModel,
+  MATCH_SUPPRESSION_QUERY,
   usesLiveModel,
 } from '../../protocol/query/specs.ts'
+import { acceptanceSetting } from '../../settings/acceptances/schema.ts'
 import type { ApiToken } from '../../settings/api-tokens/schema.ts'
 import { changeSetting } from '../../settings/changes/schema.ts'
 import { snapshotSetting } from '../../settings/snapshots/schema.ts'
-import { suppressionSetting } from '../../settings/suppressions/schema.ts'
 import { openStatsStore } from '../../stats/backend.ts'
 import type { StatsStore } from '../../stats/store.ts'
 import { RedisConnectError, retryOnDisconnect } from '../../store/client/connection.ts'
@@ -32,6 +33,7 @@ import {
   type LocalRedisConnection,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
+import { readAcceptanceUses } from '../../store/read/accepted-findings.ts'
 import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { IndexSource } from '../../store/read/key-index.ts'
@@ -53,6 +55,7 @@ import { readApiToken } from '../../store/settings/tokens.ts'
 import { executeBaselineEdit } from '../checks/baseline-handler.ts'
 import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
+import { executeSuppressionMatch } from '../checks/suppression-query.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
 import { HistoryLossDetector } from './history-loss-detector.ts'
@@ -134,7 +137,8 @@ export class QueryExecutor {
       statistics,
       servers,
       samples: createSampleAccess((operation) => this.read(operation)),
-      suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
+      acceptances: () => this.read((handle) => readNamedRecords(handle, acceptanceSetting)),
+      acceptanceUses: (time) => this.read((handle) => readAcceptanceUses(handle, time)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       outages: () => this.read(readOutageState),
       verdicts: () => this.read(readVerdictState),
@@ -163,6 +167,8 @@ export class QueryExecutor {
         return await executeBaselineEdit(request, sources, Date.now())
       // Until it needs the model, a query leaves it to the polls.
       lease.release()
+      if (request.question === MATCH_SUPPRESSION_QUERY)
+        return await executeSuppressionMatch(request, sources, Date.now())
       // Starting a worker or retrying takes time. As of the dispatch time, the replica could seem ahead of
       // this server's clock.
       return await executeQuery(request, sources, isHistorical ? at : Date.now())

@@ -39,6 +39,7 @@ import { ethtoolStatsHandler } from '../samples/ethtool-stats.ts'
 import { interfaceUtilizationHandler } from '../samples/interface-utilization.ts'
 import { resourceSeriesHandler } from '../samples/resource-series.ts'
 import { resourceUtilHandler } from '../samples/resource-util.ts'
+import { acceptancesHandler } from '../show/acceptances.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { auditLogHandler } from '../show/audit.ts'
 import { completionHandler } from '../show/completion.ts'
@@ -81,6 +82,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'change-list': changeListHandler,
   'change-report': changeReportHandler,
   silences: silencesHandler,
+  acceptances: acceptancesHandler,
   validation: validationStatusHandler,
   'validation-history': validationHistoryHandler,
   tca: thresholdRulesHandler,

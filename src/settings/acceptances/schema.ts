@@ -4,6 +4,8 @@ import type { AlertAcknowledgment } from '../../protocol/alerts/alert.ts'
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
 
+/** Of alerts, losses and changes. Suppressions have a limit of their own. */
+export const MAX_ACCEPTANCES = 1000
 export const MAX_PATTERN_CHARS = 253
 const patternSchema = z.string().max(MAX_PATTERN_CHARS)
 
@@ -46,8 +48,8 @@ const boundFindingSchema = z.object({
   /** The ends, nodes and flows that lose traffic. */
   victims: z.exactOptional(z.array(z.string()).readonly()),
   pairs: z.exactOptional(z.int()),
-  /** For a fault of a host, such as a sensor's state: the reason without its numbers. */
-  reason: z.exactOptional(z.string()),
+  /** A sensor's state, such as `high`. */
+  state: z.exactOptional(z.string()),
 })
 
 const acceptanceSchema = namedRecordSchema.extend({
@@ -62,8 +64,6 @@ const acceptanceSchema = namedRecordSchema.extend({
   ]),
   /** For a pattern without an end: what it still covers. Absent until the checks have told that. */
   findings: z.exactOptional(z.array(boundFindingSchema).readonly()),
-  /** What it took out of the baseline, so that undoing it can put that back. Only the baseline reads it. */
-  removed: z.exactOptional(z.string()),
 })
 
 /** An operator's statement that a finding is intended: its check passes, and it raises no alert. */
@@ -71,13 +71,24 @@ export type Acceptance = Readonly<z.infer<typeof acceptanceSchema>>
 export type PatternSelector = z.infer<typeof patternSelectorSchema>
 export type BoundFinding = z.infer<typeof boundFindingSchema>
 
+/** What an acceptance does at present. */
+export interface AcceptanceUse {
+  readonly acceptance: Acceptance
+  /** The number of findings that it covers. */
+  readonly findings: number
+  /** True if the baseline has kept something that it removed. */
+  readonly canRestore: boolean
+  /** False once it covers nothing for good, and has nothing to restore. */
+  readonly isInEffect: boolean
+}
+
 export const acceptanceSetting: SettingStorage<Acceptance> = {
   noun: 'acceptance',
   showCommand: 'netq show acceptances',
   key: 'acceptances',
   restore: 'adopt',
   schema: acceptanceSchema,
-  maxRecords: 1000,
+  maxRecords: MAX_ACCEPTANCES,
   compare: (a, b) => a.created - b.created,
 }
 

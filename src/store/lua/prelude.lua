@@ -108,7 +108,7 @@
 | CONTROL planned-changes  | HASH   | <name>                | a planned change and its report, as JSON
 | CONTROL snapshots        | HASH   | <name>                | a named snapshot, as JSON
 | CONTROL sites            | HASH   | <name>                | another cluster's servers and token, as JSON
-| CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
+| CONTROL acceptances      | HASH   | <name>                | an acceptance, such as a suppression, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
 | CONTROL <setting>        | HASH   | <name>                | a record of any other named setting, as JSON

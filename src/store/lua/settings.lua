@@ -24,7 +24,7 @@ PRECONDITIONS['known-name'] = function(key, record)
   return { 'UNKNOWN' }
 end
 
--- An expired suppression or token is kept until its name or its slot is needed. This then sets `displaces`.
+-- An expired token is kept until its name or its slot is needed. This then sets `displaces`.
 PRECONDITIONS['free-name'] = function(key, record, requires)
   local name = decode(record.text).name
   local fields = call('HGETALL', key)

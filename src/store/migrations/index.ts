@@ -1,3 +1,4 @@
+import { acceptanceMigration } from './acceptances.ts'
 import { migrateAlertMember } from './alert-conditions.ts'
 import { jumpCredentialMigration } from './jump-credentials.ts'
 import { type ControlHashes, defineMigration, type HashFields, type Migration } from './migration.ts'
@@ -85,6 +86,7 @@ const MIGRATIONS: readonly Migration[] = [
       return { 'alert-conditions': Object.fromEntries(migrated) }
     },
   }),
+  acceptanceMigration,
   jumpCredentialMigration,
   scheduledTraceMigration,
   defineMigration({

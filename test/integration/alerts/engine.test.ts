@@ -14,6 +14,7 @@ import type { StoreHandle } from '../../../src/store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../../src/store/read/alerts.ts'
 import { readOutageState } from '../../../src/store/read/outages.ts'
 import { AGENT_SECRET } from '../../support/acceptance.ts'
+import { buildAlertAcceptance } from '../../support/acceptances.ts'
 import { startStore } from '../../support/redis.ts'
 
 const log = createLog('test', 'error')
@@ -204,16 +205,20 @@ test('an acknowledgment ends an alert about a removed object, but not one about 
   expect(fields.sort()).toEqual(['alert', 'alert-ack', 'past-fault'])
 })
 
-test('an accepted condition is stored without its alert, which release 0.2.0 would reuse', async () => {
+test('an accepted condition outlives its alert and a failover, and pages when that is undone', async () => {
   await failLink()
   await run(5)
-  const row = { user: 'noc', time: now, isAcceptance: true }
-  await store.writeObservations([{ table: 'cluster', host: 'cluster', key: 'alert-ack 1', row }])
+  const record = buildAlertAcceptance('1', (await readAlerts(handle))[0])
+  await redis.admin.hset(handle.keys.control('acceptances'), record.name, JSON.stringify(record))
   await run(1)
   await run(20, createEngine())
   const stored = await redis.admin.hvals(handle.keys.control('alert-conditions'))
   expect(stored.map((text) => JSON.parse(text))).toMatchObject([{ alertId: '1', isAccepted: true }])
   expect(await listOutline()).toEqual(['firing 1', 'resolved 1'])
+
+  await redis.admin.hdel(handle.keys.control('acceptances'), record.name)
+  await run(5, createEngine())
+  expect(await listOutline()).toEqual(['firing 1', 'resolved 1', 'firing 2'])
 })
 
 test('the alert of a rotten agent survives the waiting state after a failover', async () => {

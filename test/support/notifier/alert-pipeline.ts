@@ -257,7 +257,7 @@ export class AlertPipeline {
     this.history?.advance(this.now)
     const history = this.history?.history ?? new LocalHistory('/nowhere', 'ts01')
     const settings = {
-      suppressions: none,
+      acceptances: none,
       intent: async () => this.rules,
       customChecks: none,
       blueprint: async () => undefined,

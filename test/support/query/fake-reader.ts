@@ -18,8 +18,8 @@ import type {
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
+import type { Acceptance } from '../../../src/settings/acceptances/schema.ts'
 import { NO_STORED_LABELS } from '../../../src/settings/labels/schema.ts'
-import type { CheckSuppression } from '../../../src/settings/suppressions/schema.ts'
 import { withDefaultRules } from '../../../src/settings/thresholds/defaults.ts'
 import { findThresholdEvent } from '../../../src/settings/thresholds/events.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
@@ -236,7 +236,7 @@ export async function show(
   store: StoreReader,
   at: number,
   history = new LocalHistory('/nowhere', 'ts01'),
-  suppressions: readonly CheckSuppression[] = [],
+  acceptances: readonly Acceptance[] = [],
   servers: QueryDataSources['servers'] = async () => healthyCluster,
   overrides: Partial<
     Pick<
@@ -276,7 +276,9 @@ export async function show(
         expiredUntil: 0,
         displacedUntil: { change: 0, access: 0, denial: 0 },
       }),
-      suppressions: async () => suppressions,
+      acceptances: async () => acceptances,
+      acceptanceUses: async () =>
+        acceptances.map((acceptance) => ({ acceptance, findings: 1, canRestore: false, isInEffect: true })),
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
       devices: async () => [

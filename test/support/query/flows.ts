@@ -35,6 +35,6 @@ export function watchFlows(network, rules = []) {
 export async function compareNetworks(before, after, rules = []) {
   const checks = [await reachabilityCheck.prepare({ intent: async () => rules })]
   const run = (network) =>
-    runChecks(checks, { args: {} }, { store: network.reader(), suppressions: async () => [] }, NOW)
+    runChecks(checks, { args: {} }, { store: network.reader(), acceptances: async () => [] }, NOW)
   return prepareComparison(checks, await run(before))(await run(after)).map(({ change }) => change)
 }

@@ -250,7 +250,7 @@ export async function compareOnNetwork(
     )
     const sources = {
       store,
-      suppressions: async () => [],
+      acceptances: async () => [],
       ...(model && { model }),
     } as unknown as QueryDataSources
     const { results } = await runChecks(checks, { args: {} }, sources, NOW)

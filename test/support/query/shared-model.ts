@@ -46,7 +46,7 @@ export class SharedModel {
     const model = () => lease.take().then(() => this.live.update())
     const sources = {
       store: this.network.reader(),
-      suppressions: async () => [],
+      acceptances: async () => [],
       intent: async () => [],
       model,
       lease,

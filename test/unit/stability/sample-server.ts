@@ -257,9 +257,12 @@ function createSampleStore(now: number): object {
       access: { servers: [{ address: D, fingerprint: '0A:1B' }] },
     }),
     [keys.control('snapshots')]: named('before', { time: now }),
-    [keys.control('suppressions')]: {
-      ...named('all', { check: 'bgp' }),
-      ...named('one', { check: 'bgp', tests: '0', hostname: 'leaf01', about: 'swp1', until: now }),
+    [keys.control('acceptances')]: {
+      ...named('all', { selector: { kind: 'pattern', check: 'bgp' } }),
+      ...named('one', {
+        selector: { kind: 'pattern', check: 'bgp', tests: '0', hostname: 'leaf01', about: 'swp1' },
+        until: now,
+      }),
     },
     [keys.control('validations')]: named('peering', {
       check: 'bgp',

@@ -24,7 +24,7 @@ it('each row of the key schema in prelude.lua is one line of four cells', () => 
 /** These have a row of their own. The row `CONTROL <setting>` stands for all later named settings. */
 const DESCRIBED_SETTING_KEYS = [
   ...['tokens', 'recipients', 'sso', 'planned-changes', 'snapshots'],
-  ...['sites', 'suppressions', 'validations', 'thresholds'],
+  ...['sites', 'acceptances', 'validations', 'thresholds'],
 ]
 const documented = rows.flatMap(([key]) => (key && key !== 'CONTROL <setting>' ? [toKeyStart(key)] : []))
 

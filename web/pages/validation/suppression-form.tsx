@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
-import { buildSuppressAction, buildUnsuppressAction } from '../../../src/settings/suppressions/forms.ts'
+import { buildSuppressAction, buildUnsuppressAction } from '../../../src/settings/acceptances/forms.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { useSession } from '../../lib/api.ts'
 import type { ApiResponse, ApiRow } from '../../lib/api-rows.ts'

@@ -5,6 +5,8 @@ import { serveRoute } from '../../../http/serve-route.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../protocol/cluster/local-api.ts'
 import { type CommandResult, commandResults } from '../../../protocol/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../protocol/messages/errors.ts'
+import { acceptanceSetting } from '../../../settings/acceptances/schema.ts'
+import { isSuppression } from '../../../settings/acceptances/suppression.ts'
 import { changeSetting } from '../../../settings/changes/schema.ts'
 import type { NamedSettingRecord, NamedSettingView } from '../../../settings/framework/named-setting.ts'
 import { LISTED_SETTINGS, NAMED_SETTINGS } from '../../../settings/registry.ts'
@@ -81,6 +83,9 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
     devices: 'devices',
   }))
     names[list] = (await store?.redis.hkeys(store.keys.control(key)).catch(() => []))?.sort() ?? []
+  const acceptances = store ? await readNamedRecords(store, acceptanceSetting).catch(() => []) : []
+  names.acceptances = acceptances.map(({ name }) => name)
+  names.suppressions = acceptances.filter(isSuppression).map(({ name }) => name)
   return { ...names, thresholds: rules.map(({ name }) => name) }
 }
 

@@ -10,7 +10,7 @@ import { notifierErrors } from './notifier.ts'
 import { apiTokenErrors } from './api-tokens.ts'
 import { backupRecipientErrors } from './backup-recipients.ts'
 import { snapshotErrors } from './snapshots.ts'
-import { suppressionErrors } from './suppressions.ts'
+import { acceptanceErrors } from './acceptances.ts'
 import { validationErrors } from './validations.ts'
 import { siteErrors } from './sites.ts'
 import { thresholdErrors } from './thresholds.ts'
@@ -28,7 +28,7 @@ import { notifierResults } from './notifier.ts'
 import { apiTokenResults } from './api-tokens.ts'
 import { backupRecipientResults } from './backup-recipients.ts'
 import { snapshotResults } from './snapshots.ts'
-import { suppressionResults } from './suppressions.ts'
+import { acceptanceResults } from './acceptances.ts'
 import { validationResults } from './validations.ts'
 import { siteResults } from './sites.ts'
 import { thresholdResults } from './thresholds.ts'
@@ -48,7 +48,7 @@ export const settingErrors = {
   ...apiTokenErrors,
   ...backupRecipientErrors,
   ...snapshotErrors,
-  ...suppressionErrors,
+  ...acceptanceErrors,
   ...validationErrors,
   ...siteErrors,
   ...thresholdErrors,
@@ -69,7 +69,7 @@ export const settingResults = {
   ...apiTokenResults,
   ...backupRecipientResults,
   ...snapshotResults,
-  ...suppressionResults,
+  ...acceptanceResults,
   ...validationResults,
   ...siteResults,
   ...thresholdResults,

@@ -205,7 +205,7 @@ it('the monitor has a condition for each rule, and follows the intent and the la
     const intent = () => parseRules(`rules: {${rules}}`)
     const sources = {
       store: network.reader(),
-      suppressions: none,
+      acceptances: none,
       blueprint: none,
       customChecks: none,
       intent,

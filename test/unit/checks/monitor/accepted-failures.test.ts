@@ -7,6 +7,7 @@ import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { executeBaselineEdit } from '../../../../src/query/checks/baseline-handler.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { buildAlertAcceptance } from '../../../support/acceptances.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import { FakeFabric } from '../../../support/notifier/fake-fabric.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
@@ -25,7 +26,8 @@ class Operator extends AlertPipeline {
     return {
       store: this.network.reader(),
       history: new LocalHistory('/nowhere', 'ts01'),
-      ...{ suppressions: none, intent: none, customChecks: none, blueprint: async () => undefined },
+      acceptances: async () => [...this.accepted].map((id) => buildAlertAcceptance(id)),
+      ...{ intent: none, customChecks: none, blueprint: async () => undefined },
       alertMembers: async (selection) =>
         members.filter(({ isAccepted }) => isAccepted || selection === 'all'),
     }

@@ -12,9 +12,9 @@ import type { ChangeLogEntry } from '../../../../src/protocol/core/batch.ts'
 import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
 import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
+import type { Acceptance } from '../../../../src/settings/acceptances/schema.ts'
 import type { ExpectedCable } from '../../../../src/settings/blueprint/schema.ts'
 import type { CustomCheck } from '../../../../src/settings/custom-checks/schema.ts'
-import type { CheckSuppression } from '../../../../src/settings/suppressions/schema.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { listSides, readLimit } from '../../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
@@ -58,7 +58,7 @@ class Rig {
   readonly network: FakeNetwork
   readonly conditions: CheckConditions
   history = new LocalHistory('/nowhere', 'ts01')
-  suppressions: CheckSuppression[] = []
+  acceptances: Acceptance[] = []
   blueprint: ExpectedCable[] | undefined
   customChecks: CustomCheck[] = []
   health = healthy
@@ -104,7 +104,7 @@ class Rig {
     const sources = {
       store,
       history,
-      suppressions: async () => this.suppressions,
+      acceptances: async () => this.acceptances,
       blueprint: async () => this.blueprint,
       intent: async () => [],
       customChecks: async () => this.customChecks,
@@ -467,12 +467,6 @@ test.for<[string, string, (rig: Rig) => unknown]>([
   ['its peer is silent', 'active', ({ network }) => network.silent('spine01')],
   ['its host is decommissioned', 'cleared', ({ network }) => network.agents.delete('leaf01')],
   ['it is deleted', 'cleared', (rig) => rig.replace('bgp', 'leaf01')],
-  [
-    'it is suppressed',
-    'cleared',
-    (rig) =>
-      rig.suppressions.push({ name: 'x', check: 'bgp', created: NOW - 1, by: 'alice' } as CheckSuppression),
-  ],
 ])('when %s, a failed session is %s', async ([, state, change]) => {
   const [rig, condition] = await failSession()
   change(rig)

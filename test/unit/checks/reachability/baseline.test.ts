@@ -91,7 +91,7 @@ function startMonitor(network: FakeNetwork) {
     for (const end = now + seconds * SECOND; now < end; now += 20 * SECOND) {
       const sources = {
         store: network.reader(),
-        suppressions: none,
+        acceptances: none,
         blueprint: none,
         customChecks: none,
         intent: none,

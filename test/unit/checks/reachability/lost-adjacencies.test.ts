@@ -109,7 +109,7 @@ it('the monitor learns an adjacency, keeps it through faults, and removes it whe
     for (const end = now + 200 * SECOND; now < end; now += 20 * SECOND) {
       const sources = {
         store: network.reader(),
-        suppressions: none,
+        acceptances: none,
         blueprint: none,
         customChecks: none,
         intent: none,

@@ -131,7 +131,8 @@ it.each([
   ['ends', { created: NOW - 2 * HOUR, until: NOW - HOUR / 4 }],
 ])('a failure is neither healed nor new because a suppression %s', async (_, when) => {
   const { history } = createHistory()
-  const rule = { name: 'known', check: 'bgp', about: 'swp3', by: 'alice', ...when }
+  const selector = { kind: 'pattern', check: 'bgp', about: 'swp3' } as const
+  const rule = { name: 'known', selector, by: 'alice', ...when }
   const args = { against: true, 'text-endtime': '20m', include: true, tests: '0' } as const
   const { body } = await show({ question: 'check-bgp', args }, history.openAt(NOW, NOW), NOW, history, [rule])
   expect(body).toMatch(/ 0 new, .* 0 healed/)

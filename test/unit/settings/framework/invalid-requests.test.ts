@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest'
+import { parseSuppression } from '../../../../src/settings/acceptances/suppression.ts'
 import { snapshotSetting } from '../../../../src/settings/snapshots/schema.ts'
-import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
 import { validationSetting } from '../../../../src/settings/validations/schema.ts'
+
+const suppressionSetting = { parseRequest: parseSuppression }
 
 it.each([
   ['`about` must be text of at most 253', suppressionSetting, 'a', { about: 'x'.repeat(254) }],

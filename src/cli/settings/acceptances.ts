@@ -7,7 +7,8 @@ import { CHECK_HELP, NAME_HELP } from './value-help.ts'
 export const suppressionCommands: AdminCommandSpecs = {
   'add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
     {
-      summary: 'Suppress known check failures for a set duration or until they change',
+      summary:
+        'Accept the check failures that match for a set duration, or the present ones until they clear',
       values: {
         name: NAME_HELP,
         check: CHECK_HELP,

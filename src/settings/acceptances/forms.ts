@@ -11,7 +11,7 @@ export function buildSuppressAction(check: string, hosts: readonly string[]): Ad
   return {
     title: 'Suppress failures',
     description:
-      'Matching failures are listed as suppressed and not counted. If no duration is set, they stay suppressed until they change.',
+      'Matching failures are listed as suppressed and not counted. Without a duration, only the present ones are, until they clear.',
     fields: {
       host: {
         label: 'Host',
@@ -21,7 +21,7 @@ export function buildSuppressAction(check: string, hosts: readonly string[]): Ad
         optional: true,
       },
       about: { label: 'Failing object', hint: "all, or swp51, 'spine*'", optional: true },
-      span: { label: 'Duration', value: '2h', hint: 'until it changes', optional: true },
+      span: { label: 'Duration', value: '2h', hint: 'until it clears', optional: true },
       name: {
         label: 'Name',
         hint: toDefaultName(check, hosts.length === 1 ? hosts[0]! : ''),

@@ -17,7 +17,7 @@ export const suppressionsForm: SectionForm<Suppression> = {
     },
     until: {
       label: 'Until',
-      help: 'A date and time. Empty means until the failure changes.',
+      help: 'A date and time. Empty means the present failures, until they clear.',
       example: '2030-11-23T15:00:00Z',
     },
     include: { label: 'Only these tests', help: 'Test numbers.', example: '0,2-4', isRare: true },
@@ -28,6 +28,6 @@ export const suppressionsForm: SectionForm<Suppression> = {
       include && `of tests ${include}`,
       about && `about ${about}`,
       `on ${hostname ?? 'any node'}`,
-      `until ${until ?? 'they change'}`,
+      `until ${until ?? 'the present ones clear'}`,
     ),
 }
