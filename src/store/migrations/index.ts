@@ -2,6 +2,7 @@ import { acceptanceMigration } from './acceptances.ts'
 import { migrateAlertMember } from './alert-conditions.ts'
 import { jumpCredentialMigration } from './jump-credentials.ts'
 import { type ControlHashes, defineMigration, type HashFields, type Migration } from './migration.ts'
+import { pagerDutySeverityMigration } from './pagerduty-severity.ts'
 import { scheduledTraceMigration } from './scheduled-traces.ts'
 import { changeSilenceMigration, thresholdSilenceMigration } from './silences.ts'
 
@@ -9,14 +10,8 @@ import { changeSilenceMigration, thresholdSilenceMigration } from './silences.ts
 const toField = (name: string, value: string | undefined): HashFields =>
   value === undefined ? {} : { [name]: value }
 
-/** The settings that a restore adopts unless an operator chose them, with what a new cluster stored. */
-const UNMARKED_CHOICES: Readonly<Record<string, string | undefined>> = {
-  probes: undefined,
-  'flow-learning': undefined,
-  'passive-loss': undefined,
-  'flap-hold': undefined,
-  'alert-severity': 'impact',
-}
+/** The settings that a restore adopts unless an operator chose them. */
+const UNMARKED_CHOICES = ['probes', 'flow-learning', 'passive-loss']
 
 /** Leads from every stored format to the newest, in order. Never change the steps of a released format. */
 const MIGRATIONS: readonly Migration[] = [
@@ -56,9 +51,7 @@ const MIGRATIONS: readonly Migration[] = [
     description: "Every scalar setting that an operator has changed has the mark 'chosen'",
     hashes: ['cluster'],
     migrate({ cluster }) {
-      const marks = Object.entries(UNMARKED_CHOICES)
-        .filter(([name, initial]) => name in cluster && cluster[name] !== initial)
-        .map(([name]) => [`${name}-chosen`, '1'])
+      const marks = UNMARKED_CHOICES.filter((name) => name in cluster).map((name) => [`${name}-chosen`, '1'])
       return { cluster: { ...cluster, ...Object.fromEntries(marks) } }
     },
   }),
@@ -88,6 +81,17 @@ const MIGRATIONS: readonly Migration[] = [
   }),
   acceptanceMigration,
   jumpCredentialMigration,
+  defineMigration({
+    from: 1,
+    description: 'Every cluster notifies of alerts in the same way',
+    hashes: ['cluster'],
+    migrate({ cluster }) {
+      const deleted = /^(alert-notifications|alert-severity|flap-hold)(-chosen)?$/
+      const kept = Object.entries(cluster).filter(([field]) => !deleted.test(field))
+      return { cluster: Object.fromEntries(kept) }
+    },
+  }),
+  pagerDutySeverityMigration,
   scheduledTraceMigration,
   defineMigration({
     from: 1,
