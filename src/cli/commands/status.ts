@@ -7,6 +7,7 @@ import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../base/text/format/table.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { type AlertsResponse, isOpen, type Polled } from '../../protocol/alerts/api-alerts.ts'
+import { describeInEffect } from '../../protocol/alerts/in-effect.ts'
 import { type AgentsResponse, evaluateNetwork } from '../../protocol/alerts/network-verdict.ts'
 import type { ClusterHealth } from '../../protocol/cluster/health.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
@@ -82,10 +83,11 @@ export const printStatus: CommandHandler = async (args, context) => {
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   const notWatched = listUnwatched(alerts.data)
   const unaccepted = agents.data?.agents.flatMap((one) => (one.unaccepted ? one.hostname : [])) ?? null
+  const inEffect = alerts.data?.inEffect ?? null
   if (args.json) {
-    await context.io.out(
-      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, notWatched, unaccepted, weakSettings, exit }, 4)}\n`,
-    )
+    const servers = cluster?.data ?? null
+    const status = { network, alerts: open, inEffect, servers, notWatched, unaccepted, weakSettings, exit }
+    await context.io.out(`${toSafeJson(status, 4)}\n`)
     return exit
   }
   const formatBlock = (headline: string, lines: readonly string[]) =>
@@ -95,9 +97,11 @@ export const printStatus: CommandHandler = async (args, context) => {
     .map((one) => [one.id, one.severity, one.state, formatAge(Date.now() - 1000 * one.since), one.summary])
   const more = open.length > rows.length ? `For all ${open.length}, run: netq show alerts\n` : ''
   const reasons = cluster?.data?.reasons.map(({ sentence }) => sentence)
+  const inEffectLines = describeInEffect(inEffect).map(({ text, command }) => `${text}: ${command}`)
   const blocks = [
     formatBlock(network.headline, [...network.findings, ...network.doubts]),
     ...(rows.length > 0 ? [formatTable(['ID', 'Severity', 'State', 'Age', 'Summary'], rows) + more] : []),
+    ...(inEffectLines.length > 0 ? [formatBlock('In effect', inEffectLines)] : []),
     formatBlock(
       `Telemetry servers: ${cluster?.data?.state ?? 'not known'}`,
       reasons ?? [cluster?.error?.message ?? 'On a node, run: netq check cluster'],

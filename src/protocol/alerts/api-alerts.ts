@@ -1,6 +1,7 @@
 import type { LostTraffic } from './alert-losses.ts'
 import type { AlertCondition, BgpSessionName, ExamplePath } from './condition.ts'
 import type { AlertLoss } from './headline.ts'
+import type { InEffectCounts } from './in-effect.ts'
 import type { Severity } from './notifications.ts'
 import type { toWaitsJson } from './waits.ts'
 
@@ -99,6 +100,8 @@ export interface AlertsResponse extends NotedResponse {
     readonly checks: readonly ApiCheckResult[]
     readonly pendingChecks?: readonly string[]
   } | null
+  /** Null for an earlier time. Absent in the response of a site that runs release 0.5.0. */
+  readonly inEffect?: InEffectCounts | null
   /** Null for an earlier time. */
   readonly probesOn: boolean | null
   /** Null for an earlier time. */

@@ -32,6 +32,7 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { countInEffect } from './in-effect.ts'
 import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson } from './json.ts'
 import { renderAlertList, renderSingleAlert } from './text.ts'
 import { buildAlertingWarnings } from './warnings.ts'
@@ -52,7 +53,8 @@ interface LoadedAlerts extends AlertOverview {
 export const alertsHandler = defineQuery(
   builtinQueries.alerts,
   ALERTS_SCHEMA,
-  async (params, { store, history }, at) => {
+  async (params, sources, at) => {
+    const { store, history } = sources
     const { args } = params
     const range = parseTimeRange(params, at)
     const loaded = range
@@ -74,6 +76,7 @@ export const alertsHandler = defineQuery(
       const content = {
         ...(args.count === true ? { count: alerts.length } : { alerts: alerts.map(toAlertJson) }),
         evaluation: live?.status ? toEvaluationJson(live.status, at) : null,
+        inEffect: live ? await countInEffect(loaded.alerts, sources, at) : null,
         probesOn: areProbesOff === undefined || !live ? null : !areProbesOff,
         flowLearningOn: isFlowLearningOff === undefined || !live ? null : !isFlowLearningOff,
       }

@@ -165,6 +165,16 @@ export const ALERTS_SCHEMA: ResultSchema = {
         }),
       ),
     },
+    inEffect: {
+      ...orNull(
+        createObjectSchema({
+          acknowledgments: numberSchema,
+          silences: numberSchema,
+          acceptances: numberSchema,
+        }),
+      ),
+      description: 'how many there are in all, whatever the filters; null for an earlier time',
+    },
     probesOn: {
       ...orNull(booleanSchema),
       description: 'false if no probes verify the checks of reachability; null for an earlier time',

@@ -133,6 +133,23 @@ it('netq status has one line while a setting is weak, and the same exit status',
   })
 })
 
+it('netq status counts what is in effect, and names the command that lists each kind', async () => {
+  let inEffect = { acknowledgments: 0, silences: 0, acceptances: 0 }
+  const netqd = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, (_, response) =>
+    response.end(JSON.stringify({ alerts: [], agents: [], evaluation: null, inEffect })),
+  )
+  onTestFinished(() => netqd.close())
+  expect((await checkout.run(['status'])).out).not.toContain('In effect')
+  inEffect = { acknowledgments: 1, silences: 2, acceptances: 3 }
+  expect((await checkout.run(['status'])).out).toContain(`
+In effect
+  1 acknowledgment: netq show alerts acknowledged
+  2 active silences: netq show silences
+  3 acceptances: netq show acceptances
+`)
+  expect(JSON.parse((await checkout.run(['status', 'json'])).out).inEffect).toEqual(inEffect)
+})
+
 it('netq status has one line for what is not watched, and the same exit status', async () => {
   let settings: object = { flowLearningOn: true, probesOn: true }
   const netqd = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, (_, response) =>

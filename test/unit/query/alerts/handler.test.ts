@@ -8,6 +8,7 @@ import { formatWarnings, isNotFoundWarning } from '../../../../src/protocol/mess
 import type { StoreReader } from '../../../../src/protocol/read-model.ts'
 import { listRequiredScopes } from '../../../../src/settings/api-tokens/scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { buildAlertAcceptance } from '../../../support/acceptances.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus, createCondition } from '../../../support/query/sample-alerts.ts'
@@ -231,6 +232,15 @@ it('has the evaluation and its check results in JSON', async () => {
     alerts: [{ state: 'acknowledged', acknowledgment: { user: 'alice', time: (NOW - MINUTE) / 1000 } }],
     evaluation: { current: false, checks: [{ check: 'bgp', verdict: 'passed', judged: 8 }] },
   })
+})
+
+it('counts in JSON all that is in effect, without the silences of another time', async () => {
+  const windows = [{ until: NOW + MINUTE }, { until: NOW }, { from: NOW + MINUTE, until: NOW + 2 * MINUTE }]
+  const silences = async () => windows.map((window, i) => ({ name: `silence-${i}`, rule: {}, ...window }))
+  const store = Object.assign(createStore(), { silences })
+  const acceptances = [buildAlertAcceptance('8'), buildAlertAcceptance('9')]
+  const { body } = await show(parse('show alerts pending json'), store, NOW, undefined, acceptances)
+  expect(JSON.parse(body).inEffect).toEqual({ acknowledgments: 1, silences: 1, acceptances: 2 })
 })
 
 it('says in JSON whether probes and flow learning are on', async () => {
