@@ -4,14 +4,13 @@ import type { AdminAction } from '../../src/protocol/console/console-api.ts'
 import type { SilenceJson } from '../../src/protocol/notifier/silence.ts'
 import { useMayOperate } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
+import { toOption } from '../lib/shell-words.ts'
 import { formatAbsoluteTime, useTimeZone } from '../lib/time.ts'
 import { useInitialFocus } from '../lib/use-initial-focus.ts'
 import { type QuickSilence, useQuickSilence } from '../lib/use-quick-silence.ts'
 import { matchesWholeNode, useSilences } from '../lib/use-silences.ts'
 import { AdminActionForm } from './action-form.tsx'
 import { WarningBanner } from './common.tsx'
-
-const toOption = (keyword: string, value = '') => (value.trim() === '' ? [] : [keyword, value.trim()])
 
 export function createSilenceAction(hostname = ''): AdminAction {
   return {
@@ -67,14 +66,12 @@ export function NodeSilences({ hostname, hasShortcut = false }: NodeSilencesProp
     <section class="silences" aria-label="Silences">
       {quick.added && <QuickSilenceNotice hostname={hostname} quick={quick} />}
       {silences.map((silence) => (
-        <div key={silence.name} class={`silence silence-${silence.state}`}>
-          <SilenceText silence={silence} />
-          {mayOperate && (
-            <button type="button" onClick={() => setAction(createEndAction(silence))}>
-              End silence
-            </button>
-          )}
-        </div>
+        <SilenceRow
+          key={silence.name}
+          silence={silence}
+          label={matchesWholeNode(silence.rule) ? 'Silenced' : 'Partly silenced'}
+          onAction={setAction}
+        />
       ))}
       <WarningBanner messages={quick.errors} level="bad" />
       {action && <AdminActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
@@ -119,12 +116,29 @@ function QuickSilenceNotice({
   )
 }
 
-function SilenceText({
-  silence: { state, rule, from, until, weekly, by, comment },
-}: {
+interface SilenceRowProps {
   readonly silence: SilenceJson
-}) {
-  const label = matchesWholeNode(rule) ? 'Silenced' : 'Partly silenced'
+  readonly label: string
+  /** Called with the action that ends the silence. */
+  readonly onAction: (action: AdminAction) => void
+}
+
+export function SilenceRow({ silence, label, onAction }: SilenceRowProps) {
+  const mayOperate = useMayOperate()
+  return (
+    <div class={`silence silence-${silence.state}`}>
+      <SilenceText silence={silence} label={label} />
+      {mayOperate && (
+        <button type="button" onClick={() => onAction(createEndAction(silence))}>
+          End silence
+        </button>
+      )}
+    </div>
+  )
+}
+
+function SilenceText({ silence, label }: Omit<SilenceRowProps, 'onAction'>) {
+  const { state, rule, from, until, weekly, by, comment } = silence
   const format = (seconds: number) => formatAbsoluteTime(1000 * seconds, 'utc')
   return (
     <p>

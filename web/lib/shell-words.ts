@@ -25,3 +25,7 @@ export function splitShellWords(line: string): string[] | undefined {
 /** Joins words into a line that is valid both in the console and in a shell. */
 export const joinShellWords = (words: readonly string[]) =>
   words.map((word) => (/^[\w.:,/@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ')
+
+/** Returns the words of an option, or none if its field is empty. */
+export const toOption = (keyword: string, value = ''): string[] =>
+  value.trim() === '' ? [] : [keyword, value.trim()]

@@ -1,5 +1,6 @@
 import type { SilenceJson } from '../../src/protocol/notifier/silence.ts'
 import { toRestPath } from '../../src/protocol/query/routes.ts'
+import type { PollState } from './api.ts'
 import { useLocation } from './router.ts'
 import { useQuery } from './use-query.ts'
 
@@ -7,10 +8,15 @@ const POLL_INTERVAL_MS = 3000
 const NONE: readonly SilenceJson[] = []
 
 /** Polls the active and scheduled silences. There are none at an earlier time, as they have no history. */
-export function useSilences(): readonly SilenceJson[] {
+export function useSilencesPoll(): PollState<{ silences: SilenceJson[] }> {
   const { around } = useLocation()
   const url = around === undefined ? toRestPath('silences') : undefined
-  const { data, error } = useQuery<{ silences: SilenceJson[] }>(url, POLL_INTERVAL_MS, false)
+  return useQuery(url, POLL_INTERVAL_MS, false)
+}
+
+/** Like `useSilencesPoll`, for a page that only marks what is silenced. */
+export function useSilences(): readonly SilenceJson[] {
+  const { data, error } = useSilencesPoll()
   // An outdated list would show a silence that may have ended.
   return (!error && data?.silences) || NONE
 }

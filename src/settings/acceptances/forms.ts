@@ -11,7 +11,7 @@ export function buildSuppressAction(check: string, hosts: readonly string[]): Ad
   return {
     title: 'Suppress failures',
     description:
-      'Matching failures are listed as suppressed and not counted. Without a duration, only the present ones are, until they clear.',
+      'Matching failures are listed as suppressed and not counted. Without a duration, only the present ones are, until they clear, and at least one must match. The Alerts page lists this as an acceptance.',
     fields: {
       host: {
         label: 'Host',

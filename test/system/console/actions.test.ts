@@ -96,6 +96,15 @@ it('shows a preview and asks for confirmation before an irreversible action', as
   const suppressing = page.getByRole('region', { name: 'Suppress failures' })
   expect(await suppressing.getByLabel('Host').inputValue()).toBe('leaf01')
   expect(await findA11yViolations(page)).toEqual([])
+  await suppressing.getByLabel('Duration').fill('')
+  await suppressing.getByLabel('Host').fill('spine*')
+  await suppressing.getByRole('button', { name: 'Suppress failures' }).click()
+  await suppressing.getByText('Failed', { exact: true }).waitFor()
+  expect(await suppressing.getByRole('listitem').allTextContents()).toEqual([
+    expect.stringContaining('Nothing was changed.'),
+  ])
+  await suppressing.getByLabel('Duration').fill('2h')
+  await suppressing.getByLabel('Host').fill('leaf01')
   await suppressing.getByRole('button', { name: 'Suppress failures' }).click()
   await suppressing
     .getByText(/^Added suppression ntp-leaf01: check ntp ignores these failures until /)

@@ -136,6 +136,7 @@ it('folds related conditions, asks before accepting, and lists past alerts on th
   const posted = page.waitForRequest('**/console/action')
   await page.getByRole('button', { name: 'Accept and close' }).click()
   await page.getByLabel('Reason').fill('for good')
+  expect(await page.getByRole('region', { name: 'Accept alert 58' }).textContent()).toContain('can undo')
   expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('button', { name: 'Accept alert 58' }).click()
   expect((await posted).postDataJSON().words).toEqual(['accept', 'alert', '58', 'comment', 'for good'])

@@ -45,6 +45,51 @@ it('silences a node from its alert, marks it on the map, and ends the silence on
   expect(errors).toEqual([])
 })
 
+it('lists an acceptance beside the silence of a rule, counts both, and undoes them', async () => {
+  const master = await consoles.cluster.master()
+  const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out
+  await master.services.start('netq-notifier')
+  consoles.startAgent('spine01', sensorsTable, [FAILED_PSU])
+  await netq(
+    'add tca event_id TCA_SENSOR_STATE tca_name psu scope spine01 severity error suppress_until 3600',
+  )
+  const listAlerts = async () => JSON.parse(await netq('spine01 show alerts firing json')).alerts
+  const countInEffect = async () => JSON.parse(await netq('status json')).inEffect
+  await until('an alert fires', async () => (await listAlerts()).length > 0)
+  const [{ id }] = await listAlerts()
+  const { page, errors } = await consoles.openLoggedIn(master)
+  await page.goto(`/alerts/${id}`)
+  await page.getByRole('button', { name: 'Accept and close' }).click()
+  const accepting = page.getByRole('region', { name: `Accept alert ${id}` })
+  await accepting.getByLabel('Duration').fill('2d')
+  await accepting.getByLabel('Reason').fill('PSU on order')
+  await accepting.getByRole('button', { name: `Accept alert ${id}` }).click()
+  await accepting.getByText('Done', { exact: true }).waitFor()
+  expect(await countInEffect()).toEqual({ acknowledgments: 0, silences: 1, acceptances: 1 })
+
+  await page.goto('/overview')
+  const counts = page.getByRole('list', { name: 'In effect' })
+  await counts.getByText('netq show silences').waitFor()
+  await counts.getByRole('link', { name: '1 acceptance' }).click()
+  const acceptances = page.getByRole('region', { name: 'Acceptances' })
+  await acceptances.getByText(/until .* by root.*PSU on order/).waitFor()
+  const silences = page.getByRole('region', { name: 'Silences' })
+  const ofRule = silences.locator('.silence', { hasText: 'rule: psu' })
+  await ofRule.waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+
+  await acceptances.getByRole('button', { name: 'Undo', exact: true }).click()
+  await acceptances.getByRole('button', { name: `Undo alert-${id}` }).click()
+  await acceptances.getByText('None').waitFor()
+  await ofRule.getByRole('button', { name: 'End silence' }).click()
+  await silences.getByRole('button', { name: /^End silence-/ }).click()
+  await ofRule.waitFor({ state: 'detached' })
+  expect(await countInEffect()).toEqual({ acknowledgments: 0, silences: 0, acceptances: 0 })
+  expect(JSON.parse(await netq('show threshold psu json')).tca).toMatchObject([{ suppressUntil: null }])
+  await until('the fault alerts again', async () => (await listAlerts()).length > 0)
+  expect(errors).toEqual([])
+})
+
 it('approves a new node from the list, silences it in one click, and undoes that', async () => {
   const master = await consoles.cluster.master()
   const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out

@@ -4,14 +4,24 @@ import type { AdminAction } from '../../../src/protocol/console/console-api.ts'
 import { AdminActionForm } from '../../components/action-form.tsx'
 import { useMayOperate } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
+import { toOption } from '../../lib/shell-words.ts'
 import { useLiveAlerts } from './use-alerts.tsx'
 
 const buildAcceptAction = (id: string): AdminAction => ({
   title: `Accept alert ${id}`,
   description:
-    'For a permanent change. The alert closes, its failures no longer fail the checks, and what was lost is no longer expected. This cannot be undone.',
-  fields: { reason: { label: 'Reason', hint: 'optional', optional: true } },
-  toWords: ({ reason = '' }) => ['accept', 'alert', id, ...(reason.trim() ? ['comment', reason.trim()] : [])],
+    'For an intended state. The alert closes, and its failures no longer fail the checks. Without a duration, what was lost is no longer expected. You can undo this on the Alerts page.',
+  fields: {
+    span: { label: 'Duration', hint: 'no end, or 2h', optional: true },
+    reason: { label: 'Reason', hint: 'optional', optional: true },
+  },
+  toWords: ({ span, reason }) => [
+    'accept',
+    'alert',
+    id,
+    ...toOption('for', span),
+    ...toOption('comment', reason),
+  ],
 })
 
 /** Closes a firing alert after a confirmation, which stays open to show what was accepted. */

@@ -10,12 +10,14 @@ import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { useLocation } from '../../lib/router.ts'
+import { AcceptanceList } from './acceptance-list.tsx'
 import { AlertDetail } from './alert-detail.tsx'
+import { SilenceList } from './silence-list.tsx'
 import { useAlerts } from './use-alerts.tsx'
 
 const PAGE_SIZE = 50
 
-/** Shows the open and the recently resolved alerts, or the details of one. */
+/** Shows the open and the recently resolved alerts and what keeps others quiet, or the details of one. */
 export function AlertsPage() {
   const id = useLocation().path.split('/')[2]
   return id ? <AlertDetail key={id} id={id} /> : <AllAlerts />
@@ -55,6 +57,13 @@ function AllAlerts() {
             alerts={matching.filter(isOpen)}
             emptyText={noMatch ?? describeNoAlerts(around !== undefined, isCertain)}
           />
+          {/* Neither has a history. */}
+          {around === undefined && (
+            <div class="silences-and-acceptances">
+              <SilenceList />
+              <AcceptanceList />
+            </div>
+          )}
           <AlertSection
             title="Recently resolved"
             label="Resolved"

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { type AlertsResponse, isOutdated, listDoubts } from '../../../src/protocol/alerts/api-alerts.ts'
+import { describeInEffect, type InEffectCounts } from '../../../src/protocol/alerts/in-effect.ts'
 import {
   type AgentsResponse,
   type CheckAllResponse,
@@ -64,6 +65,7 @@ export function OverviewPage() {
     <>
       <h1 class="overview-heading">Overview</h1>
       <VerdictBanner verdict={verdict} poll={worstPoll}>
+        {isCurrent(alerts) && <InEffect counts={alerts.data?.inEffect} />}
         {/* The key has the paths counted again when the verdict changes. */}
         {nodeCount > 0 && isCurrent(alerts) && (!isPast || runsChecks) && (
           <Coverage
@@ -114,6 +116,20 @@ export function OverviewPage() {
         </div>
       </div>
     </>
+  )
+}
+
+function InEffect({ counts }: { readonly counts: InEffectCounts | null | undefined }) {
+  const items = describeInEffect(counts)
+  if (items.length === 0) return null
+  return (
+    <ul aria-label="In effect">
+      {items.map(({ text, command }) => (
+        <li key={command}>
+          <PageLink to="/alerts">{text}</PageLink> <code>{command}</code>
+        </li>
+      ))}
+    </ul>
   )
 }
 
