@@ -21,7 +21,7 @@ export async function createConfigurationApi({ handle, paths, deps }: ThresholdS
     write: (entries) => applySettingEdit(handle.redis, 1, 'audit', { do: 'append', entries }),
     log,
   })
-  const own = { ...deps, controller: { ...deps.controller }, peers: { ...deps.peers }, audit, log }
+  const own = { ...deps, controller: { ...deps.controller }, peers: { ...deps.peers }, paths, audit, log }
   const api = fastify()
   api.setErrorHandler(async (error, _request, reply) => reply.send(errorToProblem(error)))
   const modules = [registerConfigurationRoutes, registerBlueprintRoutes, registerLabelRoutes]

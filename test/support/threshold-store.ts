@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fastify } from 'fastify'
+import { registerUnacceptRoutes } from '../../src/admin/alerts/unaccept.ts'
+import { registerSuppressionRoutes } from '../../src/admin/settings/acceptances/handlers.ts'
 import { registerDeviceRoutes } from '../../src/admin/settings/devices/handlers.ts'
 import {
   registerNamedSettingRoutes,
@@ -76,6 +78,8 @@ export async function startThresholdStore() {
     registerLabelRoutes(server, deps)
     registerDeviceRoutes(server, { ...deps, paths, log: createLog('test', 'error') })
     registerNamedSettingRoutes(server, deps)
+    registerSuppressionRoutes(server, { ...deps, paths })
+    registerUnacceptRoutes(server, { ...deps, paths })
     server.post<{ Body: QueryRequest }>('/v1/show', async ({ body: request }, reply) => {
       const now = Date.now()
       await admin.hset(keys.cluster, 'marker-time', now)

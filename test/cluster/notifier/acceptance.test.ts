@@ -48,7 +48,7 @@ test('a replica closes alerts by command and by token, and its checks pass', {
 
   const path = `/api/v1/alerts/${mtu}/acceptance`
   const send = (token: string, method = 'POST') => fetchRest(replica.address, path, { method, token })
-  expect([(await send(acknowledger)).status, (await send(acceptor, 'DELETE')).status]).toEqual([403, 405])
+  expect([(await send(acknowledger)).status, (await send(acceptor, 'PUT')).status]).toEqual([403, 405])
   expect((await netq('check mtu')).status).toBe(1)
   expect(JSON.parse((await send(acceptor)).body).results[0]).toMatchObject({ code: 'condition-accepted' })
   await expect.poll(() => run('check mtu')).toMatch(/^Accepted:$/m)
@@ -64,4 +64,22 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   })
   for (const id of [route, mtu])
     await expect.poll(() => run('show audit')).toMatch(RegExp(`succeeded +netq accept alert id=${id}`))
+
+  const listNames = async () => JSON.parse(await run('show acceptances json')).acceptances.map(({ name }) => name)
+  expect(await listNames()).toEqual([`alert-${mtu}`, `alert-${route}`])
+  expect((await send(acknowledger, 'DELETE')).status).toBe(403)
+  expect((await send(acceptor, 'DELETE')).status).toBe(200)
+  await run(`unaccept alert ${route}`)
+  await expect.poll(listNames).toEqual([])
+  for (const name of ['mtu', 'reachability'])
+    await expect.poll(async () => (await netq(`check ${name}`)).status).toBe(1)
+  expect(await run(`accept alert ${await findAlert('10.0.0.5')} for 1h`)).toContain('The acceptance ends at')
+
+  // The notifier drops the findings of a suppression, with its own login to the store.
+  await findAlert('MTU')
+  await run('add suppression known check mtu')
+  await expect.poll(() => run('show alerts firing')).not.toContain('MTU')
+  network.change('leaf01', 'swp51', { mtu: 9216 })
+  agents.collect()
+  await until('it has cleared', async () => /^known .* cleared /m.test(await run('show suppression')))
 })

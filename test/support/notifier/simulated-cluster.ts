@@ -3,6 +3,7 @@ import { SimulatedServer } from '../../../lab/random/server/simulated-server.ts'
 import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
 import { toAlertEvent, toCorrectionEvent } from '../../../src/protocol/events/alert-event.ts'
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
+import { executeSuppressionMatch } from '../../../src/query/checks/suppression-query.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { buildAlertAcceptance } from '../acceptances.ts'
@@ -57,6 +58,17 @@ export async function simulateCluster(network) {
       const settings = server.engine.deps.getSettings()
       const silences = hostnames.map((hostname) => ({ name: hostname, rule: { hostname }, until: Infinity }))
       server.engine.deps.getSettings = () => ({ ...settings, silences })
+    },
+    /** As `netq add suppression`. Returns the record. */
+    async suppress(name, pattern, forMs) {
+      const selector = { kind: 'pattern', ...pattern }
+      const args = { selector: JSON.stringify(selector) }
+      const { body } = await executeSuppressionMatch({ args }, server.createSources({ question: '' }), store.now)
+      const extent = forMs ? { until: store.now + forMs } : JSON.parse(body)
+      const record = { name, created: store.now, by: 'noc on 10.0.0.1', selector, ...extent }
+      alertStore.acceptances.push(record)
+      await server.wait(15_000)
+      return record
     },
     /** As `netq accept alert`. */
     async accept(id) {

@@ -5,7 +5,7 @@ import { editSection } from '../../../../src/admin/settings/framework/edit-loop.
 import { replaceIntent } from '../../../../src/admin/settings/intent/section.ts'
 import { planConfiguration } from '../../../../src/admin/settings/plan.ts'
 import { listGuards, readStoredConfiguration } from '../../../../src/admin/settings/stored-configuration.ts'
-import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
+import { MAX_SUPPRESSIONS } from '../../../../src/settings/acceptances/suppression.ts'
 import { readBlueprint, readIntent } from '../../../../src/store/settings/read.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { createConfigurationApi } from '../../../support/configuration-api.ts'
@@ -13,7 +13,6 @@ import { startThresholdStore, type ThresholdStore } from '../../../support/thres
 
 const SECTIONS = ['suppressions', 'validations', 'blueprint']
 const COMMANDS = [
-  'add suppression spare check mlag include 0,2-3 hostname role=leaf about swp3*',
   'add validation peering type bgp every 90s exclude 1 hostnames leaf01,spine*',
   'add validation sizes type mtu every 1d include 0',
   'add trace name web 10.0.0.9 from leaf01 vrf red protocol tcp port 443 source-port 99 size 1400 bidir interval 5m',
@@ -37,7 +36,7 @@ afterAll(() => store.stop())
 
 const clear = () =>
   store.handle.redis.del(
-    ['suppressions', 'validations', 'intent', 'checks', 'labels'].map((key) =>
+    ['acceptances', 'validations', 'intent', 'checks', 'labels'].map((key) =>
       store.handle.keys.control(key),
     ),
   )
@@ -48,6 +47,7 @@ beforeEach(async () => {
   await clear()
   for (const command of COMMANDS) expect(await store.netq(command), command).toMatchObject({ status: 0 })
   await editSection(store.deps, (context) => replaceBlueprint(context, CABLES))
+  await apply('suppressions: {spare: {check: mlag, include: "0,2-3", hostname: role=leaf, about: swp3*}}')
 })
 
 async function apply(text: string, prune = false) {
@@ -98,8 +98,8 @@ test('an export changes nothing, and gives an empty cluster the records that the
   expect(listRecords(after.validations)).toEqual(listRecords(before.validations))
   const listTraces = ({ intent }) => Object.values(intent).map((text) => JSON.parse(text).trace.args)
   expect(new Set(listTraces(after))).toEqual(new Set(listTraces(before)))
-  const [spare, timed] = listRecords(before.suppressions)
-  expect(listRecords(after.suppressions)).toEqual([
+  const [spare, timed] = listRecords(before.acceptances)
+  expect(listRecords(after.acceptances)).toEqual([
     spare,
     { ...timed, until: timed.until - (timed.until % 1000) },
   ])
@@ -137,7 +137,7 @@ blueprint:
 
 test('a suppression that has ended gives way when its place is needed', async () => {
   const ended = Array.from(
-    { length: suppressionSetting.maxRecords - 1 },
+    { length: MAX_SUPPRESSIONS - 1 },
     (_, n) => `  old${n}: {check: bgp, until: 2020-01-01T00:00:00Z}`,
   )
   await apply(['suppressions:', ...ended].join('\n'))

@@ -218,6 +218,7 @@ describe('the OpenAPI document', () => {
         'stream',
         'alerts/{id}/acknowledgment',
         'alerts/{id}/acceptance',
+        'acceptances/{name}',
         'silences/{name}',
         ...['', '/schema', '/{section}/{name}'].map((rest) => `configuration${rest}`),
         ...['', '/begin', '/end'].map((verb) => `change/{name}${verb}`),

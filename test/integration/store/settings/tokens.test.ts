@@ -5,7 +5,6 @@ import type { ConfigurationEdit } from '../../../../src/settings/configuration-e
 import { buildAddEdit, buildDeleteEdit } from '../../../../src/settings/registry.ts'
 import { siteSetting } from '../../../../src/settings/sites/schema.ts'
 import { snapshotSetting } from '../../../../src/settings/snapshots/schema.ts'
-import { suppressionSetting } from '../../../../src/settings/suppressions/schema.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readNamedRecord, readNamedRecords } from '../../../../src/store/settings/read.ts'
@@ -110,15 +109,6 @@ test('a snapshot has a unique name, and is found by it', async () => {
   expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toBeUndefined()
 })
 
-test('a suppression is stored in full and is visible to readers', async () => {
-  const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
-  expect(await edit(buildAddEdit(suppressionSetting, suppression))).toBe('OK')
-  expect(await edit(buildAddEdit(suppressionSetting, suppression))).toBe('TAKEN')
-  expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([suppression])
-  expect(await edit(buildDeleteEdit(suppressionSetting, 'spare'))).toBe('OK')
-  expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([])
-})
-
 test('neither a network client nor a service can create a token', async () => {
   const notifier = { username: NOTIFIER_USER, password: store.secrets.notifier }
   const reader = { username: READER_USER, password: store.secrets.reader }
@@ -158,12 +148,14 @@ test('a restore does not bring backup recipients or sites', async () => {
   expect(await readNamedRecords(await asReader(), siteSetting)).toEqual([])
 })
 
-test('an expired suppression frees its name and its slot', async () => {
-  await store.admin.del(keys.control(suppressionSetting.key))
-  const suppress = (name: string, until = Date.now() + 3_600_000) =>
-    edit(buildAddEdit(suppressionSetting, { name, check: 'bgp', created: 7, by: 'alice', until }))
-  for (const name of ['monday', 'tuesday']) await suppress(name, 8)
-  expect([await suppress('tuesday'), await suppress('tuesday')]).toEqual(['OK', 'TAKEN'])
-  for (let i = 0; i < 99; i++) expect(await suppress(`s${i}`)).toBe('OK')
-  expect(await suppress('more')).toBe('FULL')
+test('an expired token frees its name and its slot', async () => {
+  await store.admin.del(keys.control(apiTokenSetting.key))
+  const issue = (name: string, until = Date.now() + 3_600_000) => {
+    const record = { name, created: 7, by: 'alice', until }
+    return edit(buildAddEdit(apiTokenSetting, record, hashApiToken(generateApiToken())))
+  }
+  for (const name of ['monday', 'tuesday']) await issue(name, 8)
+  expect([await issue('tuesday'), await issue('tuesday')]).toEqual(['OK', 'TAKEN'])
+  for (let i = 1; i < apiTokenSetting.maxRecords; i++) expect(await issue(`s${i}`)).toBe('OK')
+  expect(await issue('more')).toBe('FULL')
 })

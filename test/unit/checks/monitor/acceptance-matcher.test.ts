@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { CheckSuppression } from '../../../../src/settings/suppressions/schema.ts'
+import type { Acceptance } from '../../../../src/settings/acceptances/schema.ts'
 import {
   agent,
   FakeReader,
@@ -29,14 +29,14 @@ const reader = new FakeReader(
   },
   healthy,
 )
-const rule = (changed: Partial<CheckSuppression> = {}): CheckSuppression => ({
+const rule = ({ created = NOW - HOUR / 2, until = undefined, ...pattern } = {}): Acceptance => ({
   name: 'maintenance',
-  check: 'bgp',
-  created: NOW - HOUR / 2,
+  created,
   by: 'alice on 10.0.0.5',
-  ...changed,
+  until,
+  selector: { kind: 'pattern', check: 'bgp', ...pattern },
 })
-async function check(rules: readonly CheckSuppression[], name = 'bgp', args = {}) {
+async function check(rules: readonly Acceptance[], name = 'bgp', args = {}) {
   const request = { question: `check-${name}`, args: { json: true, ...args } } as const
   const { body, exit, warnings } = await show(request, reader, NOW, undefined, rules)
   return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
@@ -63,7 +63,7 @@ it('lists suppressed failures with their suppression, and does not count them', 
   expect(body).toMatch(/^Suppressed:\nHostname .* Suppressed By\n[- ]+\nleaf01 .*swp51 .* maintenance\n/m)
 })
 
-it.each<[string, Partial<CheckSuppression>, number]>([
+it.each([
   ['only matching items', { about: 'swp51' }, 1],
   ['only on its hosts', { hostname: 'spine*' }, 2],
   ['only in its tests', { tests: '1-3' }, 2],
@@ -75,7 +75,7 @@ it.each<[string, Partial<CheckSuppression>, number]>([
   ['only its check', { check: 'ospf' }, 2],
   ['nothing after it expires', { until: NOW - SECOND }, 2],
   ['changed failures until it expires', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
-  ['only unchanged failures if it has no expiry', { created: NOW - 2 * HOUR }, 2],
+  ['only older failures while it has neither an end nor findings', { created: NOW - 2 * HOUR }, 2],
 ])('suppresses %s', async (_, changed, failed) => {
   const { failedNodes, codes } = await check([rule(changed)], 'bgp', onlySessions)
   expect(failedNodes).toHaveLength(failed)
@@ -88,20 +88,14 @@ it('applies to netq check all', async () => {
   expect(checks).toContainEqual(expect.objectContaining({ check: 'bgp', failed: 0 }))
 })
 
-it('reports a suppression without expiry as ended once its failure has cleared', async () => {
-  const other = rule({ name: 'spare', about: 'swp53' })
-  expect((await check([other], 'bgp')).notes).toMatchObject([
-    { code: 'suppression-ended', facts: { name: 'spare' } },
-  ])
-  // A scoped run cannot tell whether the failure has cleared.
-  expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
-  expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
-})
-
-it('does not report a suppression as ended if its test was skipped', async () => {
-  const rules = [rule({ check: 'evpn', tests: '4' })]
-  expect((await check(rules, 'evpn')).codes).toEqual([])
-  expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])
+it('covers only its stored findings, and says so of the others that it selects', async () => {
+  const findings = [{ testId: 'bgp\tSession Establishment', hostname: 'leaf01', subject: 'default swp51' }]
+  expect(await check([{ ...rule(), findings }], 'bgp', onlySessions)).toMatchObject({
+    failedNodes: [{ peerName: 'swp52' }],
+    suppressedNodes: [{ peerName: 'swp51' }],
+    codes: ['suppressed', 'suppression-over'],
+  })
+  expect((await check([{ ...rule(), findings: [] }], 'bgp', onlySessions)).failedNodes).toHaveLength(2)
 })
 
 it.each([

@@ -76,12 +76,6 @@ const cases = [
     codes: ['moment-taken', 'no-moment'],
   },
   {
-    key: 'suppressions',
-    body: { check: 'bgp', about: 'swp3*', forMs: 1e12 },
-    record: { ...base, check: 'bgp', about: 'swp3*', until: NOW_MS + 1e12 },
-    codes: ['suppression-taken', 'no-suppression'],
-  },
-  {
     key: 'validations',
     body: { check: 'bgp', every: 60_000 },
     record: { ...base, check: 'bgp', every: 60_000, args: {} },
@@ -150,9 +144,6 @@ test.each([
   ['tokens', { name: 'a/b' }, 'bad-token-name'],
   ['moments', { name: '2h' }, 'bad-moment-name'],
   ['moments', { name: 'later', time: NOW_MS + 1 }, 'bad-moment'],
-  ['suppressions', { name: 'a', check: 'cows' }, 'no-check'],
-  ['suppressions', { name: 'a', check: 'bgp', hostname: 7 }, 'bad-suppression'],
-  ['suppressions', { name: 'a', check: 'bgp', about: '/(/' }, 'bad-argument'],
   ['validations', { name: 'a', check: 'bgp', every: 1000 }, 'often-validation'],
   ['validations', { name: 'a', check: 'bgp', every: 60_000, args: { color: 'red' } }, 'bad-validation'],
   ['validations', { name: 'a', check: 'bgp', every: 60_000, args: null }, 'bad-validation'],
