@@ -2,6 +2,7 @@ import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { readStoredConfiguration } from '../../../src/admin/settings/stored-configuration.ts'
+import { readNotifierSettings } from '../../../src/notifier/store/settings-sync.ts'
 import { snapshotSetting } from '../../../src/settings/snapshots/schema.ts'
 import { AOF_DIRECTORY } from '../../../src/store/aof/format.ts'
 import { READER_USER } from '../../../src/store/client/constants.ts'
@@ -88,6 +89,17 @@ test('converts the keys together with the library, and only once', async () => {
   expect(await dump()).toEqual(after())
   await migrateStore(store.admin, prefix, store.secrets.secretsKey)
   expect(await dump()).toEqual(after())
+})
+
+test('a PagerDuty channel without a severity has WARNING, also before the migration', async () => {
+  const pager = { name: 'pd', type: 'pagerduty', api_integration_key: 'k' }
+  const text = JSON.stringify({ 'notifier-integrations': [pager] })
+  await store.admin.hset(`${prefix}c:settings`, { version: '1', text })
+  const notifier = await store.notifier()
+  const readSeverity = async () => (await readNotifierSettings(notifier)).integrations[0].severity
+  expect(await readSeverity()).toBe('WARNING')
+  await migrateStore(store.admin, prefix, store.secrets.secretsKey)
+  expect(await readSeverity()).toBe('WARNING')
 })
 
 test('a new master keeps the stored library until then', async () => {

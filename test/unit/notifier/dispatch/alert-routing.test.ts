@@ -66,6 +66,13 @@ test('PagerDuty still gets a recovery, for an incident that an event opened earl
   expect(routeEvent(recovery, settings, false).get('pd')).toEqual({ filter: 'default' })
 })
 
+test('PagerDuty gets the resolution of an alert that it was sent under a lower severity', async () => {
+  const { settings } = await parseNotifierSections(INTEGRATIONS + PAGERDUTY, 'netq.yml')
+  const details = { severity: 'INFO', routes: { pd: 'default' } }
+  const resolution = alertEvent(details, { severity: 'INFO', recovers: true })
+  expect([...routeEvent(resolution, settings, true)]).toEqual([['pd', { filter: 'default' }]])
+})
+
 test('a host that floods the log does not lose the alert about it', () => {
   const flood = Array.from({ length: MAX_HOST_EVENTS_PER_MINUTE + 5 }, (_, line) => ({
     event: { ...linkDown, id: `1.${line}` },
