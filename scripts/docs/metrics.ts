@@ -128,8 +128,8 @@ const COLLECTOR_INTROS: Readonly<Record<Collector, string>> = {
   health: 'Sensors, services and clock synchronization.',
   probes: 'The results of [probes](../guides/probes.md), if they are on.',
   flows: 'The declared and learned [flows](../guides/flows.md).',
-  checks: `The checks that the master runs when their tables change, and the scheduled validations. A validation
-    that is five minutes overdue does not count as passed. This collector also exports the two
+  checks: `The checks that the master runs when their tables change, and the validations. A validation
+    is unknown while nothing evaluates the checks. This collector also exports the two
     \`netq_alerting\` metrics.`,
   alerts: `The open alerts. \`state\` is \`pending\`, \`firing\` or \`acknowledged\`, and \`severity\` is \`info\`,
     \`warning\`, \`error\` or \`critical\`.`,

@@ -7,6 +7,12 @@ import {
   type AlertingStatus,
 } from '../protocol/alerts/alert.ts'
 import { AFTERMATH_MS } from '../protocol/alerts/timing.ts'
+import {
+  VERDICT_GAP_KEY,
+  VERDICT_KEY_PREFIX,
+  VERDICT_SERIES,
+  type VerdictState,
+} from '../protocol/checks/verdict-record.ts'
 import { parseStoredRowText } from '../protocol/core/batch.ts'
 import { parseEntryTime } from '../protocol/core/entry-id.ts'
 import { SERVER_WRITTEN_TABLES } from '../protocol/events/system-events.ts'
@@ -24,6 +30,7 @@ import { parseStoredAlerts, readAlertingStatus } from '../store/read/alerts.ts'
 import type { ChangeLog } from '../store/read/log-reader.ts'
 import { readOutageState } from '../store/read/outages.ts'
 import { parseRestoreTime } from '../store/read/store-clock.ts'
+import { readVerdictState } from '../store/read/verdicts.ts'
 import { readNamedRecords } from '../store/settings/read.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
@@ -36,6 +43,7 @@ export interface AlertCheckpoint {
   readonly cursor: string
   readonly state: TrackerState
   readonly record: OutageState
+  readonly verdicts: VerdictState
 }
 
 /** The rows of the `cluster` table that hold a `PastFault`. */
@@ -88,6 +96,7 @@ export class AlertStore {
         pastFaults,
       },
       record: await readOutageState({ redis: this.redis, keys: this.keys }),
+      verdicts: await readVerdictState({ redis: this.redis, keys: this.keys }),
     }
   }
 
@@ -123,6 +132,8 @@ export class AlertStore {
       rows.push(table, host, `${OUTAGE_KEY_PREFIX}${id}`, text)
     for (const [id, text] of listChanges(previous.record.gaps, next.record.gaps))
       rows.push(table, host, `${GAP_KEY_PREFIX}${id}`, text)
+    for (const [key, text] of listVerdictChanges(previous, next))
+      rows.push(VERDICT_SERIES.table, VERDICT_SERIES.host, key, text)
     const header = [previous.revision, next.revision, next.state.nextId, next.cursor, JSON.stringify(status)]
     await this.redis.call('FCALL', [
       'netq_alerts',
@@ -185,6 +196,16 @@ function listChanges<T>(
   for (const [id, value] of after) if (before.get(id) !== value) changes.push([id, format(value)])
   for (const id of before.keys()) if (!after.has(id)) changes.push([id, ''])
   return changes
+}
+
+/** Lists the changed rows of `VERDICT_SERIES`. */
+export function listVerdictChanges(
+  { verdicts: before }: AlertCheckpoint,
+  { verdicts: after }: AlertCheckpoint,
+): [key: string, text: string][] {
+  const changes = listChanges(before.records, after.records)
+  const rows = changes.map(([subject, text]): [string, string] => [VERDICT_KEY_PREFIX + subject, text])
+  return before.gap === after.gap ? rows : [[VERDICT_GAP_KEY, JSON.stringify(after.gap)], ...rows]
 }
 
 export function hasSameRows(a: AlertCheckpoint, b: AlertCheckpoint): boolean {

@@ -7,9 +7,10 @@ import { NO_WIRING } from '../protocol/alerts/diagnosis.ts'
 import { AFTERMATH_MS, ONSET_MS, REFRESH_MS, STABLE_MS, STEP_MS } from '../protocol/alerts/timing.ts'
 import { AlertClock, shiftTimes } from './alert-clock.ts'
 import { AlertRouter } from './alert-router.ts'
-import { type AlertCheckpoint, type AlertStore, hasSameRows } from './alert-store.ts'
+import { type AlertCheckpoint, type AlertStore, hasSameRows, listVerdictChanges } from './alert-store.ts'
 import { CauseSearch } from './cause-search.ts'
 import type { CheckSource } from './checks/check-source.ts'
+import { recordVerdicts } from './checks/verdict-recorder.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
 import { NetworkGraph } from './network-graph.ts'
@@ -90,7 +91,8 @@ export class AlertEngine {
     const now = getTime()
     const hasChanged = !hasSameRows(term.saved, term.unsaved)
     if (hasChanged) term.changedAt = now
-    if (hasChanged || Math.abs(now - term.savedAt) >= REFRESH_MS) {
+    const hasNewVerdicts = listVerdictChanges(term.saved, term.unsaved).length > 0
+    if (hasChanged || hasNewVerdicts || Math.abs(now - term.savedAt) >= REFRESH_MS) {
       await store.save(term.saved, term.unsaved, this.buildStatus(term, now))
       term.saved = term.unsaved
       term.savedAt = now
@@ -195,7 +197,8 @@ export class AlertEngine {
     })
     // A new master must read the events of the conditions that are not stored yet.
     const cursor = tracker.untrackedCount > 0 ? saved.cursor : events.cursor
-    return { revision: randomUUID(), cursor, state, record: outages.getState() }
+    const verdicts = recordVerdicts(saved.verdicts, this.deps.checks?.getVerdicts(), now)
+    return { revision: randomUUID(), cursor, state, record: outages.getState(), verdicts }
   }
 
   private buildStatus({ unsaved, tracker }: Term, time: number): AlertingStatus {
@@ -206,12 +209,14 @@ export class AlertEngine {
       )
     const pendingChecks = this.deps.checks?.listPendingChecks() ?? []
     const { recordedUntil } = unsaved!.record
+    const verdictsRecordedUntil = unsaved!.verdicts.recordedUntil
     return {
       time,
       checks: this.deps.checks?.listResults() ?? [],
       ...(pendingChecks.length > 0 && { pendingChecks }),
       problems,
       ...(recordedUntil !== undefined && { outagesRecordedUntil: recordedUntil }),
+      ...(verdictsRecordedUntil !== undefined && { verdictsRecordedUntil }),
       ...(this.clock.steps && { clockSteps: this.clock.steps }),
     }
   }

@@ -11,7 +11,6 @@ import { errorMessage, type Logger, type LogLevel } from '../base/platform/log.t
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import type { Event } from '../notifier/channel.ts'
-import { CheckScheduler } from '../notifier/check-scheduler.ts'
 import { ClusterChangeWatch } from '../notifier/cluster-change-watch.ts'
 import { formatOwnConsoleUrl } from '../notifier/dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from '../notifier/dispatch/delivery-record-buffer.ts'
@@ -53,7 +52,6 @@ import { clusterViewRoute, flushMajorityRoute } from '../protocol/cluster/routes
 import { recordDeliveriesRoute } from '../protocol/query/relay-routes.ts'
 import type { AgentRecord, StoreHealth } from '../protocol/read-model.ts'
 import { acceptanceSetting } from '../settings/acceptances/schema.ts'
-import { validationSetting } from '../settings/validations/schema.ts'
 import { StoreWatcher } from '../store/client/store-watcher.ts'
 import { type MemberDirectory, readMemberDirectory } from '../store/ingest/member-login.ts'
 import type { LocalStoreReader } from '../store/read/reader.ts'
@@ -204,11 +202,6 @@ export class Notifier {
     this.alarm = new WriteOutageAlarm(this.savedAlarm.read())
     this.pendingRecords.load()
     const { paths, log } = this.deps
-    const checks = new CheckScheduler(
-      paths,
-      { openIfOnDuty: () => this.openIfOnDuty(), readHealth: () => this.local.reader().health() },
-      log,
-    )
     const { watcher, roster } = this
     const cluster = new ClusterChangeWatch(paths.ctsAuthSocket)
     const stepAlerts = async () =>
@@ -234,10 +227,6 @@ export class Notifier {
       new BackgroundLoop('duties', log, () => roster.step(), {
         triggers: [roster.enlisted, watcher.watch((keys) => [keys.cursors])],
         minPauseMs: DUTY_BATCH_MS,
-      }),
-      new BackgroundLoop('scheduled checks', log, () => checks.runDueChecks(), {
-        triggers: [roster.changed, watcher.watch((keys) => [keys.control(validationSetting.key)])],
-        minPauseMs: STEP_MS,
       }),
       new BackgroundLoop('alerts', log, stepAlerts, {
         triggers: [

@@ -159,7 +159,7 @@ const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * frac
 function checkAgentAccess(
   { server, role }: ClusterView['servers'][number],
   snapshot: NetworkState,
-): string[] {
+): Problem[] {
   const searching = new Set(snapshot.servers!.servers.flatMap(({ searchingAgents = [] }) => searchingAgents))
   const hostnames = snapshot.hostnames.filter((hostname) => {
     const { info, seen } = snapshot.getAgent(hostname)!
@@ -168,5 +168,6 @@ function checkAgentAccess(
   })
   if (hostnames.length === 0) return []
   const names = formatShortList(hostnames)
-  return [`cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check port 6379`]
+  const reason = `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check port 6379`
+  return [{ reason, namedNodes: hostnames }]
 }

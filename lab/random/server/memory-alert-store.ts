@@ -13,6 +13,7 @@ export class MemoryAlertStore implements AlertEngineStore {
     cursor: '0-0',
     state: { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
     record: { outages: new Map(), gaps: new Map(), recordedUntil: undefined },
+    verdicts: { records: new Map() },
   }
   acceptances: Acceptance[] = []
   private readonly store: MemoryStore

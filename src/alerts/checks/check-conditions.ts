@@ -50,7 +50,7 @@ export class CheckConditions {
   /** Returns the checks that have a test without a current outcome. */
   listPendingChecks(): string[] {
     const pending = (this.current ?? []).filter(
-      ({ id }) => !this.tests.has(id) || this.tests.get(id)!.isOutdated,
+      ({ id, isExtra }) => !isExtra && (!this.tests.has(id) || this.tests.get(id)!.isOutdated),
     )
     return [...new Set(pending.map(({ check }) => check))]
   }

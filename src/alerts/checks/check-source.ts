@@ -6,7 +6,7 @@ import { callRoute } from '../../http/client/call-route.ts'
 import type { ContinuousCheckResult } from '../../protocol/alerts/alert.ts'
 import type { AlertCondition, ConditionSource } from '../../protocol/alerts/condition.ts'
 import { NO_WIRING, type Wiring } from '../../protocol/alerts/diagnosis.ts'
-import { PAGE_DEADLINE_MS, REFRESH_MS, STALE_MS, STEP_MS } from '../../protocol/alerts/timing.ts'
+import { PAGE_DEADLINE_MS, REFRESH_MS, STABLE_MS, STALE_MS, STEP_MS } from '../../protocol/alerts/timing.ts'
 import type { BaselineEdit } from '../../protocol/checks/baseline.ts'
 import {
   type BindingEdit,
@@ -23,6 +23,7 @@ import type { Outage } from '../../protocol/outages/outage.ts'
 import { runQueryRoute } from '../../protocol/query/routes.ts'
 import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../protocol/query/specs.ts'
 import { acceptanceSetting } from '../../settings/acceptances/schema.ts'
+import { validationSetting } from '../../settings/validations/schema.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { KeySelector, StoreWatcher } from '../../store/client/store-watcher.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
@@ -53,6 +54,7 @@ export interface CheckSourceIo {
 const listCheckInputs: KeySelector = (keys) => [
   ...[keys.log, keys.hosts, keys.unaccepted, keys.labels, keys.baseline],
   ...[keys.checks, keys.blueprint, keys.intent, keys.control(acceptanceSetting.key)],
+  keys.control(validationSetting.key),
 ]
 
 /** @param connect returns a connection to the local Redis that may write the baseline */
@@ -96,6 +98,8 @@ export class CheckSource implements ConditionSource {
   private readonly heldReports = new Map<string, TestReport>()
   private role: 'replica' | 'promoted' | 'master' = 'replica'
   private results: readonly ContinuousCheckResult[] = []
+  /** Those of the last response, with its time on the monotonic clock. */
+  private verdicts: { readonly bySubject: CheckProgress['verdicts']; readonly at: number } | undefined
   private ages = new ResultAges()
   private wiring = NO_WIRING
   private problem: string | undefined
@@ -144,6 +148,7 @@ export class CheckSource implements ConditionSource {
     this.conditions = new CheckConditions([])
     this.losses = new LossFeed()
     this.results = []
+    this.verdicts = undefined
     this.ages = new ResultAges()
     this.problem = undefined
   }
@@ -171,6 +176,12 @@ export class CheckSource implements ConditionSource {
   /** Returns the latest result of each check that applies to the network. */
   listResults(): ContinuousCheckResult[] {
     return this.ages.withdrawPasses(this.results, performance.now())
+  }
+
+  /** Returns the verdicts to record, or undefined unless netqd has just confirmed them. */
+  getVerdicts(): CheckProgress['verdicts'] {
+    const { verdicts } = this
+    return verdicts && performance.now() - verdicts.at <= STABLE_MS ? verdicts.bySubject : undefined
   }
 
   getWiring(): Wiring {
@@ -262,8 +273,8 @@ export class CheckSource implements ConditionSource {
       this.ages.update(progress, performance.now())
       if (isMaster) await this.adopt(progress)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
-      const isComplete = [...ids].every(
-        (id) => this.heldReports.has(id) && !this.heldReports.get(id)!.isPartial,
+      const isComplete = progress.tests.every(
+        ({ id, isExtra }) => isExtra || this.heldReports.get(id)?.isPartial === false,
       )
       if (isMaster || isComplete) this.completedAt = this.ages.findOldestAwaited(performance.now())
       if (isMaster && (progress.reports.length > 0 || progress.wiring)) this.changed.notify()
@@ -278,6 +289,7 @@ export class CheckSource implements ConditionSource {
       this.conditions.invalidate()
       this.heldReports.clear()
       this.results = []
+      this.verdicts = undefined
       this.ages = new ResultAges()
       this.sequence = 0
       const wastedMs = this.startupMs + performance.now() - startedAt
@@ -295,6 +307,7 @@ export class CheckSource implements ConditionSource {
     for (const { id } of reports) this.heldReports.delete(id)
     this.conditions.update({ ...progress, reports })
     this.results = progress.results
+    this.verdicts = { bySubject: progress.verdicts, at: performance.now() }
     this.watermark = progress.watermark ?? this.watermark
     this.role = 'master'
     await this.baseline.save(progress.baselineEdit)

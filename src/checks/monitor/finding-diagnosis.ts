@@ -7,6 +7,7 @@ import {
   diagnoseDaemon,
   type PortName,
 } from '../../protocol/alerts/diagnosis.ts'
+import { AFTERMATH_MS } from '../../protocol/alerts/timing.ts'
 import { getUnreadableHoldMs } from '../../protocol/alerts/unreadable-hold.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -16,6 +17,7 @@ import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
+import { macConsistencyTest } from '../evpn-mac-consistency.ts'
 import { VTEP_ADDRESS_TEST } from '../evpn-vtep-faults.ts'
 import { oneWayLldpTest } from '../lldp-gaps.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
@@ -26,11 +28,22 @@ const MAX_REMOTE_NODES = 20
 const ISIS_HELLO_MULTIPLIER = 10
 /** BIRD's, which does not report the configured one. */
 const DEFAULT_BGP_HOLD_TIME_MS = 240_000
+/** A failure of `check cluster` pages after this long, which no step of an upgrade or a failover takes. */
+const SERVER_HOLD_MS = 300_000
+/** The exceptions. After a downtime, the next backup waits for a timer of five minutes. */
+const SERVER_HOLD_MS_BY_TEST: Readonly<Record<string, number>> = {
+  Certificate: AFTERMATH_MS,
+  Clock: AFTERMATH_MS,
+  Backups: 600_000,
+}
 
 /** Diagnoses a finding that does not describe its own parts. */
 export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: NetworkState): Diagnosis {
   const { hostname, test, about, remoteVteps } = finding
   const kind = classifyKind(check, finding)
+  // The servers' certificates end together, and all of them miss a backup of the master.
+  if (check === 'cluster')
+    return { kind, signatures: [`cluster ${test}`], holdMs: SERVER_HOLD_MS_BY_TEST[test] ?? SERVER_HOLD_MS }
   if (kind === 'session-down' && check === 'bgp') {
     const isShut = snapshot
       .findRows(bgpTable, hostname, 'peerName', about.peerName)
@@ -60,6 +73,8 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
     kind,
     object: `${test} ${toSubject(check, finding)}`,
     ...(about.vni !== undefined && { vnis: [about.vni], signatures: [`${test} ${hostname}`] }),
+    // A run may fall into the time in which a VTEP learns the others' hosts.
+    ...(test === macConsistencyTest.name && { holdMs: AFTERMATH_MS }),
     ...(test === VTEP_ADDRESS_TEST && { isVtepMissing: true }),
     ...(vteps.size > 0 && { remoteNodes: snapshot.hostnames.filter(hasVtep) }),
   }

@@ -4,8 +4,10 @@ import { OUTAGE_WAIT_MS, REFRESH_MS, STEP_MS } from '../../protocol/alerts/timin
  * - `local` and `paths` tests compute only what a change touches.
  * - `global` and `sql` tests start over.
  * - A `deferred` test is incremental too, but lets the alerts of a change go out first.
+ * - A `periodic` test reads whole large tables. It pauses between runs, whatever changes.
+ * - A `servers` test reads no table that changes its result, and runs when `makeDue` says so.
  */
-export type TestKind = 'local' | 'paths' | 'global' | 'sql' | 'deferred'
+export type TestKind = 'local' | 'paths' | 'global' | 'sql' | 'deferred' | 'periodic' | 'servers'
 
 /** A test that starts over and takes longer is slow. */
 const SLOW_TEST_MS = 100
@@ -27,11 +29,18 @@ export const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
 export const MAX_WAIT_MS = { incremental: 2 * STEP_MS, quick: REFRESH_MS }
 /** A run that missed its deadline has filled caches, so the next one gets further. */
 const MAX_IMMEDIATE_RETRIES = 3
+/** A periodic test first runs this long after a start, when the others have filled the model. */
+const PERIODIC_DELAY_MS = 60_000
+const MIN_PERIODIC_PAUSE_MS = 15_000
+/** The share of one core that a periodic test gets. It keeps the other tests waiting while it runs. */
+const PERIODIC_SHARE = 0.001
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
 /** Such a test runs last until it has been measured. */
 const isCostly = (kind: TestKind) => kind !== 'local' && kind !== 'global'
+/** Such a test has its own pace, so it needs no budget and is never behind the changes. */
+export const isSelfPaced = (kind: TestKind) => kind === 'periodic' || kind === 'servers'
 
 /** A token bucket of CPU time. Work may start while the balance is positive, and may overdraw it. */
 class CpuBudget {
@@ -96,6 +105,8 @@ interface ScheduledTest {
   isWarm: boolean
   /** May be in the future. */
   dueAt: number
+  /** The end of a periodic test's pause. */
+  pausedUntil: number
   changedAt: number
   /** Set if its data has changed since its last run: the time up to which its result holds. */
   behindSince: number | undefined
@@ -120,27 +131,36 @@ export class TestSchedule {
 
   setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {
     for (const id of this.tests.keys()) if (!tests.has(id)) this.tests.delete(id)
-    for (const [id, kind] of tests)
-      if (this.tests.get(id)?.kind !== kind)
-        this.tests.set(id, {
-          kind,
-          costMs: isCostly(kind) ? MAX_EXPLAINED_TEST_MS : 0,
-          partialRuns: 0,
-          isWarm: false,
-          dueAt: now,
-          changedAt: now,
-          behindSince: now,
-        })
+    for (const [id, kind] of tests) {
+      if (this.tests.get(id)?.kind === kind) continue
+      const pausedUntil = kind === 'periodic' ? now + PERIODIC_DELAY_MS : now
+      this.tests.set(id, {
+        kind,
+        costMs: isCostly(kind) ? MAX_EXPLAINED_TEST_MS : 0,
+        partialRuns: 0,
+        isWarm: false,
+        dueAt: kind === 'servers' ? Infinity : pausedUntil,
+        pausedUntil,
+        changedAt: now,
+        behindSince: isSelfPaced(kind) ? undefined : now,
+      })
+    }
   }
 
   markChanged(inputs: ReadonlySet<string> | 'all', now: number): void {
     for (const test of this.tests.values()) {
       if (inputs !== 'all' && ![...(test.inputs ?? [])].some((input) => inputs.has(input))) continue
+      if (test.kind === 'periodic') test.dueAt = Math.min(test.dueAt, Math.max(now, test.pausedUntil))
+      if (isSelfPaced(test.kind)) continue
       test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? 2 * OUTAGE_WAIT_MS : 0))
       test.changedAt = now
       test.behindSince ??= this.followedAt ?? now
     }
     this.followedAt = now
+  }
+
+  makeDue(kind: TestKind, now: number): void {
+    for (const test of this.tests.values()) if (test.kind === kind) test.dueAt = Math.min(test.dueAt, now)
   }
 
   /** Returns when the first test is due. One that waits for its budget is overdue. */
@@ -150,6 +170,11 @@ export class TestSchedule {
 
   listBehind(): string[] {
     return [...this.tests].flatMap(([id, { behindSince }]) => (behindSince === undefined ? [] : id))
+  }
+
+  /** Returns the age of the oldest change that this test has yet to see. */
+  measureTestLagMs(id: string, now: number): number {
+    return now - (this.tests.get(id)!.behindSince ?? now)
   }
 
   /** Returns the age of the oldest change that a test has yet to see, if pages wait for that test. */
@@ -162,7 +187,8 @@ export class TestSchedule {
 
   /** A slow test gets a poll of its own, and no page waits for it. */
   isSlow(id: string): boolean {
-    return this.tests.get(id)!.kind === 'deferred' || this.findBudget(id) === this.slow
+    const { kind } = this.tests.get(id)!
+    return kind === 'deferred' || isSelfPaced(kind) || this.findBudget(id) === this.slow
   }
 
   /** Ends the wait of a deferred test that has a change to see. */
@@ -176,8 +202,10 @@ export class TestSchedule {
   findNext(speed: 'quick' | 'slow', now: number): string | undefined {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
-    for (const [id, { costMs, isWarm, dueAt, behindSince }] of this.tests) {
-      if (dueAt > now || this.isSlow(id) !== (speed === 'slow')) continue
+    for (const [id, { kind, costMs, isWarm, dueAt, behindSince }] of this.tests) {
+      // The tests of the servers take no time, and share a poll.
+      const needsOwnPoll = this.isSlow(id) && kind !== 'servers'
+      if (dueAt > now || needsOwnPoll !== (speed === 'slow')) continue
       const budget = this.findBudget(id)
       const isOverdue = behindSince !== undefined && budget.admitsUrgent(now - dueAt)
       if (isWarm && !budget.isAvailable && !isOverdue) continue
@@ -194,6 +222,12 @@ export class TestSchedule {
     startedAt: number,
   ): void {
     const test = this.tests.get(id)!
+    if (isSelfPaced(test.kind)) {
+      const pausedUntil = startedAt + Math.max(MIN_PERIODIC_PAUSE_MS, costMs / PERIODIC_SHARE)
+      const dueAt = test.kind === 'servers' ? Infinity : Math.max(pausedUntil, startedAt + refreshMs)
+      this.tests.set(id, { ...test, costMs, inputs, dueAt, pausedUntil })
+      return
+    }
     // Charging for the runs that fill the caches would blind a new master for a minute.
     if (test.isWarm) this.findBudget(id).spend(costMs)
     const partialRuns = isPartial ? test.partialRuns + 1 : 0
@@ -221,7 +255,8 @@ export class TestSchedule {
   }
 
   mayExplain(id: string): boolean {
-    return this.tests.get(id)!.costMs < MAX_EXPLAINED_TEST_MS
+    const { kind, costMs } = this.tests.get(id)!
+    return !isSelfPaced(kind) && costMs < MAX_EXPLAINED_TEST_MS
   }
 
   /** Charges for work that all tests share, such as reading the changed tables. */

@@ -50,11 +50,11 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     },
   },
   'check schedule': {
-    title: 'Run checks on a schedule and get notified of failures',
+    title: 'Keep a history of the results of checks',
     steps: {
-      'show validation': 'show the latest result of each check; all checks run hourly',
-      'add validation peering type bgp every 5m': 'run one check more often, with notifications',
-      'show validation peering': 'show its latest result, run time and number of items checked',
+      'show validation': 'show the current result of each check',
+      'add validation peering type bgp every 5m': 'keep a row of history for every five minutes',
+      'show validation peering': 'show its result and the number of items checked',
       'add blueprint topology.dot': 'set the expected cabling for check topology',
     },
   },

@@ -13,7 +13,7 @@ import { CHECK_HELP, NAME_HELP } from './value-help.ts'
 export const validationCommands: AdminCommandSpecs = {
   'add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]':
     {
-      summary: 'Run a check on a schedule and send a notification when it fails',
+      summary: 'Name a view of a check, whose history has a row for each interval',
       values: { name: NAME_HELP, check: CHECK_HELP },
       examples: [
         'netq add validation peering type bgp every 5m',
@@ -26,11 +26,11 @@ export const validationCommands: AdminCommandSpecs = {
       },
     },
   'config ts show validation': {
-    summary: 'List the scheduled validations, with their interval and creator',
+    summary: 'List the validations, with their interval and creator',
     route: validationRoutes.show,
   },
   'del validation <name>': {
-    summary: 'Delete a scheduled validation',
+    summary: 'Delete a validation',
     values: { name: { description: 'validation name', completeFrom: 'validations' } },
     route: validationRoutes.delete,
     body: ({ name }) => ({ name }),

@@ -10,7 +10,6 @@ import { parseServerHosts, type ServerHost } from '../../protocol/cluster/server
 import type { RawStreamEntry } from '../../protocol/core/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
 import { isMissingFunction } from '../../protocol/messages/write-errors.ts'
-import { type ScheduledValidation, validationSetting } from '../../settings/validations/schema.ts'
 import { isUnmigrated } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
@@ -24,7 +23,6 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
 import { decryptText, type KeyReader, type SecretStoreHandle } from '../../store/secrets/records.ts'
 import { holdsDrill } from '../../store/settings/drill.ts'
-import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from './cursor.ts'
 
 /** A row of state observed by the servers. `row` is undefined for a deletion. */
@@ -183,11 +181,6 @@ export class NotifierStore {
   async readPollers(): Promise<PollerRecord[] | undefined> {
     const { redis, keys } = this
     return (await redis.exists(keys.devices)) === 0 ? undefined : readPollers({ redis, keys })
-  }
-
-  /** Returns the validations that operators have scheduled. */
-  validations(): Promise<ScheduledValidation[]> {
-    return readNamedRecords({ redis: this.redis, keys: this.keys }, validationSetting)
   }
 
   /** Returns the settings to route by: before the store's migration, what that will make of them. */

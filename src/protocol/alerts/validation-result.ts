@@ -16,12 +16,8 @@ export interface ValidationResult extends ValidationSchedule {
   readonly unknown: number
   /** A description of the first failed or unknown item. */
   readonly what?: string
-  /** The command that shows the details, if it is not `netq check <check>`. */
-  readonly command?: string
   /** The start of the current failure, in epoch milliseconds. */
   readonly since?: number
-  /** True if the result produces no events. */
-  readonly quiet?: true
 }
 
 /** A validation with its result, which is absent until one is recorded. */

@@ -41,6 +41,8 @@ export interface ListedTest {
   readonly test: string
   /** No page waits for a slow test. */
   readonly isSlow?: boolean
+  /** It is no part of `check all`, and runs at its own pace. No check is pending until it has run. */
+  readonly isExtra?: true
 }
 
 /** Changes the findings of a suppression, if its record is still `previous`. */
@@ -63,7 +65,7 @@ export interface CheckProgress {
   readonly watermark?: number
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]
-  /** The verdicts to record, by subject. Absent until every test has run. */
+  /** The verdicts to record, by subject. Absent until every test of `check all` has run. */
   readonly verdicts?: Readonly<Record<string, Verdict>>
   /** What the monitor has learned. It is offered again until the store has it. */
   readonly baselineEdit?: BaselineEdit

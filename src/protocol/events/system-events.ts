@@ -31,7 +31,7 @@ import { SERVER_LIST_KEY, toServerListEvent } from './server-list-events.ts'
  * Operators match on the start of each message, up to the new state, so only the text after it may change.
  */
 
-/** The key prefix of the cluster rows that hold validation results. The validation name follows it. */
+/** The key prefix of the rows in which releases up to 0.5.0 stored a validation's runs. Its name follows. */
 export const VALIDATION_KEY_PREFIX = 'validation '
 
 export function parseValidationRow(
@@ -42,7 +42,10 @@ export function parseValidationRow(
   return { name: key.slice(VALIDATION_KEY_PREFIX.length), check: result.check, every: result.every, result }
 }
 
-/** Reports when a scheduled check starts failing and when it stops. An unknown result does neither. */
+/**
+ * Only the history has such events, and the migration, whose deletion of a failed run resolves its page.
+ * `quiet` marked the validations that sent nothing.
+ */
 function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
   const name = truncatePrintable(key.slice(VALIDATION_KEY_PREFIX.length))
   const wasAlerting = isAlerting(before)
@@ -202,7 +205,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
  * | `audit-syslog`, `audit-failure` | See audit-events.ts |
- * | `validation <name>` | ValidationResult (settings/validations/schema.ts) |
+ * | `validation <name>` | ValidationResult, stored by releases up to 0.5.0 |
  */
 export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)

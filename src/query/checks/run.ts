@@ -5,6 +5,7 @@ import {
   isCutShort,
   WHOLE_NETWORK,
 } from '../../checks/engine/evaluate.ts'
+import { selectHosts, selectTests } from '../../checks/engine/selection.ts'
 import type { CheckDefinition, CheckTest } from '../../checks/engine/types.ts'
 import { AcceptanceMatcher, ActiveAcceptances } from '../../checks/monitor/acceptance-matcher.ts'
 import { listBaselineWarnings } from '../../checks/reachability.ts'
@@ -27,7 +28,7 @@ import {
 } from '../core/handler.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 import { isApplicable } from './applicability.ts'
-import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
+import { buildScopeWarnings } from './scope-warnings.ts'
 
 /** The results of a run, the snapshot they are based on, and warnings about its data. */
 export interface CheckRun {
@@ -59,7 +60,7 @@ export async function runChecks(
       : undefined,
   ])
   const vrf = getStringArgument(params.args, 'vrf')
-  const selectors = checks.map((check) => selectTests(check, params))
+  const selectors = checks.map((check) => selectTests(check, params.args))
   const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => selectors[i]!(number)))
   const tables = [
     ...checks.flatMap(({ reads }) => reads),
@@ -122,8 +123,8 @@ export async function runChecks(
     }
     return latest.snapshot
   }
-  const { hostnames, unknownHosts } = selectHosts(agents, params)
   const matches = createHostFilter(params)
+  const { hostnames, unknownHosts } = selectHosts(agents, params.args, matches)
   const nodes = [...hostnames, ...unknownHosts]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))

@@ -1,5 +1,5 @@
 import { createHostMatcher } from '../../base/text/net/hostname.ts'
-import type { CheckSources } from '../../checks/engine/sources.ts'
+import type { MonitorSources } from '../../checks/engine/sources.ts'
 import type { ModelLease } from '../../checks/monitor/model-turns.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
 import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
@@ -50,7 +50,7 @@ export interface QueryParams extends Omit<QueryRequest, 'question'> {
 }
 
 /** The data that handlers can read. The methods reject while their source is unavailable. */
-export interface QueryDataSources extends CheckSources {
+export interface QueryDataSources extends MonitorSources {
   acceptanceUses(at: number): Promise<readonly AcceptanceUse[]>
   readonly statistics: StatsStore
   readonly samples: SampleAccess

@@ -44,8 +44,6 @@ import type { Collector } from './metric-set.ts'
 import { type SampleSource, sampleSources, sampleStatusMetrics } from './sample-metrics.ts'
 import { tableMetricSets } from './table-metrics.ts'
 
-/** Allows for a validation that waits for its turn, or for a new master. */
-const VALIDATION_GRACE_MS = 300_000
 /** Bounds the parsed samples in memory. */
 const HOSTS_PER_SAMPLE_READ = 100
 
@@ -228,14 +226,11 @@ class NetworkScrape {
   }
 
   private async collectChecks(status: AlertingStatus | undefined): Promise<void> {
-    const { store, exposition, health } = this.context
+    const { store, exposition } = this.context
     exposition.add(checkMetrics, status?.checks ?? [])
-    const results = (await store.validations()).flatMap(({ name, every, result }) => {
-      if (!result) return []
-      const isOverdue = health.markerTime - result.at > every + VALIDATION_GRACE_MS
-      const verdict = isOverdue && result.verdict === 'passed' ? 'unknown' : result.verdict
-      return { ...result, name, time: result.at, verdict }
-    })
+    const results = (await store.validations()).flatMap(({ name, result }) =>
+      result ? { ...result, name, time: result.at } : [],
+    )
     exposition.add(validationMetrics, results)
   }
 

@@ -50,6 +50,7 @@ import {
   readIntent,
   readNamedRecord,
   readNamedRecords,
+  readValidations,
 } from '../../store/settings/read.ts'
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { executeBaselineEdit } from '../checks/baseline-handler.ts'
@@ -141,6 +142,7 @@ export class QueryExecutor {
       acceptanceUses: (time) => this.read((handle) => readAcceptanceUses(handle, time)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       outages: () => this.read(readOutageState),
+      validations: () => this.read(readValidations),
       verdicts: () => this.read(readVerdictState),
       plannedChanges: () => this.read((handle) => readNamedRecords(handle, changeSetting)),
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),

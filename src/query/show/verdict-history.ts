@@ -35,8 +35,11 @@ export async function readVerdictGaps(
   const { until } = state.gap
   const range = sources.history.openRange({ from, to: until }, until)
   const isKeyWanted = (key: string) => key === VERDICT_GAP_KEY
-  forEachTransition(range.file, host, [table], { ...range, isKeyWanted }, ({ after }) => {
-    if (after !== undefined) gaps.push(JSON.parse(after) as VerdictGap)
+  forEachTransition(range.file, host, [table], { ...range, isKeyWanted }, ({ at, after }) => {
+    if (after === undefined) return
+    const gap = JSON.parse(after) as VerdictGap
+    // The history corrects its own times after a step of the clock, but not those in a row.
+    gaps.push({ from: gap.from, until: Math.min(gap.until, at) })
   })
   return gaps
 }

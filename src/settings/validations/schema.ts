@@ -22,18 +22,18 @@ import {
   traceStorage,
 } from './saved-trace.ts'
 
-/** A check that the master runs on a schedule. */
+/** A named view of a continuous check, with one row of history for each interval. */
 export interface ScheduledValidation extends NamedSettingRecord, ValidationSchedule {
   /** Additional arguments for the check, such as `include` and `tests`. */
   readonly args: Readonly<Record<string, string | true>>
 }
 
-/** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */
+/** Bounds the rows of a history. */
 const MIN_VALIDATION_INTERVAL_MS = 60_000
 
 const BUILTIN = { created: 0, by: 'netq', every: 3_600_000 } as const
 
-/** Runs the cluster tests that have no events of their own: certificates, backups and clocks. */
+/** The servers' certificates, backups and clocks. */
 const upkeep: ScheduledValidation = {
   ...BUILTIN,
   name: 'upkeep',
@@ -41,32 +41,10 @@ const upkeep: ScheduledValidation = {
   args: { include: true, tests: '2-4' },
 }
 
-/** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
-export const raisesNoEvents = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
-  by === BUILTIN.by && name !== upkeep.name
-
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
 export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
-  // These two read all routes, so operators choose whether and how often they run.
-  const hourly = checkNames.filter((name) => name !== 'reachability' && name !== 'redundancy')
-  const builtIn = [...hourly.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
+  const builtIn = [...checkNames.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
   return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
-}
-
-/**
- * Checks whether a validation should run now. Its time slots are fixed from its creation, so that no slot
- * runs twice across a failover.
- * @param last the time of the last run in epoch milliseconds, if any
- */
-export function isValidationDue(
-  validation: ScheduledValidation,
-  last: number | undefined,
-  now: number,
-): boolean {
-  const { created, every } = validation
-  const slot = (time: number) => Math.floor((time - created) / every)
-  // A last run in the future means that the clock was ahead. Do not wait for it.
-  return last === undefined || slot(now) > slot(last) || last - now > every
 }
 
 type ValidationRequest = Pick<ScheduledValidation, 'check' | 'every'> &

@@ -43,13 +43,13 @@ export const validationsForm: SectionForm<Validation> = {
   title: 'Validations',
   describeFields: ({ check }) => ({
     check: { label: 'Check', choices: { '': 'A trace between two endpoints', ...CHECK_CHOICES } },
-    every: { label: 'Interval', help: 'At least a minute.', example: '5m' },
+    every: { label: 'Interval', help: 'Of the rows of its history. At least a minute.', example: '5m' },
     ...excludeIf(!check, CHECK_FIELDS),
     ...excludeIf(Boolean(check), TRACE_FIELDS),
   }),
   describeRow: ({ check, every, include, exclude, hostnames, trace }) =>
     joinSentence(
-      trace ? `Traces from ${trace.from} to ${trace.to}` : `Runs the ${check} check`,
+      trace ? `Traces from ${trace.from} to ${trace.to}` : `Shows the ${check} check`,
       trace?.bidir && 'and back',
       trace?.protocol && `over ${trace.protocol.toUpperCase()}`,
       trace?.port !== undefined && `on port ${trace.port}`,

@@ -28,6 +28,7 @@ import logins from '../lua/logins.lua'
 import lostChanges from '../lua/lost-changes.lua'
 import migrateAcceptance from '../lua/migrate-acceptance.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
+import migrateValidations from '../lua/migrate-validations.lua'
 import notifier from '../lua/notifier.lua'
 import pollers from '../lua/pollers.lua'
 import prelude from '../lua/prelude.lua'
@@ -56,7 +57,7 @@ const LUA_MODULES = [
   toBlock([baseline, decommission, rename].join('\n')),
   toBlock([configuration, settings, devices].join('\n')),
   ...[alerts, tokenUse, enrollment, loginRequests, revocation, probes, pollers].map(toBlock),
-  ...[cableBalances, migrateAcceptance].map(toBlock),
+  ...[cableBalances, migrateAcceptance, migrateValidations].map(toBlock),
 ]
 
 function formatRestoreItem({ key, rule, scalar }: RestoreItem): string {

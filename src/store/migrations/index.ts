@@ -103,6 +103,13 @@ const MIGRATIONS: readonly Migration[] = [
     }),
     luaFunction: 'netq_mark_unaccepted',
   }),
+  defineMigration({
+    from: 1,
+    description: 'Validations show what the continuous checks record, and have no runs of their own',
+    hashes: [],
+    migrate: (hashes) => hashes,
+    luaFunction: 'netq_retire_runs',
+  }),
   thresholdSilenceMigration,
   changeSilenceMigration,
 ]

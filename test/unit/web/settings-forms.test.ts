@@ -176,7 +176,7 @@ it('words each row as a sentence', () => {
     sw2: 'Arista EOS at 127.0.0.1:16102, with the credential login.',
     mail: 'Email to noc@example.net, for INFO and above.',
     20: 'Notifications of type Fan are dropped.',
-    peering: 'Runs the bgp check every 5m.',
+    peering: 'Shows the bgp check every 5m.',
     TCA_DISK_READ_ONLY_DEFAULT: 'WARNING when a filesystem is read-only on any node.',
     TCA_RX_ERRORS_UPPER_DEFAULT: 'WARNING when RX errors are above 60 per minute for 5m on any node.',
   })

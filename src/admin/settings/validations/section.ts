@@ -134,7 +134,7 @@ function toRecord(entry: Entry, base: NamedSettingRecord): ScheduledValidation {
 }
 
 export const validationsSection: Section<Entry> = defineRecordSection(validationSetting, {
-  summary: 'The checks and traces that run on a schedule, besides the built-in ones.',
+  summary: 'The named views of checks and traces, besides the built-in ones.',
   entrySchema,
   hostsField: 'hostnames',
   toEntry,

@@ -37,7 +37,7 @@ export const validationResults = {
   'validation-added': defineMessage(
     { name: safeTextSchema, check: safeTextSchema, every: safeTextSchema },
     (f) =>
-      `Added validation ${f.name}: the master runs ${f.check === 'trace' ? 'the trace' : `check ${toCheckKeyword(f.check)}`} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
+      `Added validation ${f.name}: it shows ${f.check === 'trace' ? 'the trace' : `check ${toCheckKeyword(f.check)}`}, which runs continuously, with a row of history for every ${f.every}. To see the results: netq show validation ${f.name}`,
   ),
   'validation-deleted': defineMessage(nameFacts, (f) => `Deleted validation ${f.name}.`),
 }

@@ -2,17 +2,16 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { bindNodeMatcher } from '../../base/text/net/node-selector.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
-import type { TestSelector } from '../../checks/engine/evaluate.ts'
-import type { CheckDefinition } from '../../checks/engine/types.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import type { AgentRecord } from '../../protocol/read-model.ts'
 import { requireValidSelector } from '../../settings/labels/selectors.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
-import { createHostFilter, type QueryParams } from '../core/handler.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
+import type { TestSelector } from './evaluate.ts'
+import type { CheckDefinition } from './types.ts'
 
 /** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
-export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {
+export function selectTests({ tests }: CheckDefinition, args: QueryArguments): TestSelector {
   const spec = getStringArgument(args, 'tests')
   const isDefault = (number: number) => {
     const keyword = tests[number]?.keyword
@@ -34,21 +33,22 @@ export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): 
   return isSelected
 }
 
-/** Returns the selected hosts in natural order, and the listed names that match no agent. */
-export function selectHosts(agents: readonly AgentRecord[], params: QueryParams) {
-  const list = getStringArgument(params.args, 'hostnames')?.split(',') ?? []
+/**
+ * Applies `hostnames`. Returns the selected hosts in natural order, and the listed names that match no agent.
+ * @param isInScope excludes further hosts
+ */
+export function selectHosts(
+  agents: readonly AgentRecord[],
+  args: QueryArguments,
+  isInScope: (hostname: string) => boolean = () => true,
+) {
+  const list = getStringArgument(args, 'hostnames')?.split(',') ?? []
   for (const pattern of list) requireValidSelector(pattern)
   const matchers = list.map((pattern) => bindNodeMatcher(pattern, agents))
-  const names = agents.map((agent) => agent.hostname).filter(createHostFilter(params))
+  const names = agents.map((agent) => agent.hostname).filter(isInScope)
   const isListed = (name: string) => list.length === 0 || matchers.some((matches) => matches(name))
   return {
     hostnames: names.filter(isListed).sort(naturalCompare),
     unknownHosts: list.filter((_, i) => !names.some((name) => matchers[i]!(name))),
   }
-}
-
-/** Warns that only some hosts were checked, so that a pass is not read as covering the rest. */
-export function buildScopeWarnings(checked: number, hosts: number): QueryWarning[] {
-  if (checked === 0 || checked === hosts) return []
-  return [queryWarnings.create('not-asked', { hosts: hosts - checked, of: hosts })]
 }
