@@ -41,6 +41,7 @@ const FORMAT_1 = {
   'audit-state': { 'min-days': '365', expired: '7' },
   limits: { rows: '9' },
   'alert-conditions': { a: JSON.stringify({ alertId: '', acceptedIn: '3', condition: CONDITION }) },
+  suppressions: { spare: JSON.stringify({ name: 'spare', check: 'bgp' }) },
 }
 const FORMAT_2 = {
   cluster: {
@@ -59,6 +60,10 @@ const FORMAT_2 = {
   'audit-state': { expired: '7' },
   limits: { rows: '9', 'audit-days': '365' },
   'alert-conditions': { a: JSON.stringify({ alertId: '3', condition: CONDITION, isAccepted: true }) },
+  acceptances: {
+    spare: JSON.stringify({ name: 'spare', selector: { kind: 'pattern', check: 'bgp' } }),
+    'alert-3': JSON.stringify({ name: 'alert-3', by: 'unknown', selector: { kind: 'alert', id: '3' } }),
+  },
 }
 /** Stands in for the library of the previous release. */
 const OLD_LIBRARY = "#!lua name=netq\nredis.register_function('netq_old', function() return 1 end)"

@@ -132,6 +132,7 @@ describe.each(RECORDED_VERSIONS)('what %s stored', (version) => {
     expect(await query(recording.tokens.scoped)).toBe(403)
 
     await expectAlertsToContinue(lab, recording)
+    await expectAcceptances(lab, recording)
   })
 })
 
@@ -160,6 +161,17 @@ async function expectAlertsToContinue(lab, { address, network, alertIds }) {
     [alertIds.acknowledged]: 'acknowledged',
     ...(alertIds.unverified && { [alertIds.unverified]: 'firing' }),
   })
+}
+
+/** The suppression without an end is bound to what it matches, which one event says. */
+async function expectAcceptances(lab, { alertIds }) {
+  const listBindings = async () =>
+    (await lab.readJson('show events')).events.filter(({ message }) => message.includes('known-mtu ('))
+  await until('the suppression is bound', async () => (await listBindings()).length > 0)
+  expect(await listBindings()).toHaveLength(1)
+  const { acceptances } = await lab.readJson('show acceptances')
+  const alerts = acceptances.filter(({ kind }) => kind === 'alert').map(({ name }) => name)
+  expect(alerts).toEqual(alertIds.accepted ? [`alert-${alertIds.accepted}`] : [])
 }
 
 test('a restore gives a host with upper case its canonical name', async () => {
