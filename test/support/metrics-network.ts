@@ -138,13 +138,19 @@ export class MetricsNetwork {
     await this.putObservation(`alert ${id}`, alert)
   }
 
-  async putObservation(key: string, value: object): Promise<void> {
-    await this.store.redis.hset(this.store.keys.observed, `cluster\tcluster\t${key}`, JSON.stringify(value))
+  async putObservation(key: string, value: object, host = 'cluster'): Promise<void> {
+    await this.store.redis.hset(this.store.keys.observed, `cluster\t${host}\t${key}`, JSON.stringify(value))
   }
 
   async putAlertingStatus(time = Date.now()): Promise<void> {
     const checks = [{ check: 'bgp', verdict: 'failed', judged: 3, failed: 1, unknown: 0, time }] as const
-    const status: AlertingStatus = { time, checks, problems: [], outagesRecordedUntil: time }
+    const status: AlertingStatus = {
+      time,
+      checks,
+      problems: [],
+      outagesRecordedUntil: time,
+      verdictsRecordedUntil: time,
+    }
     await this.store.redis.hset(this.store.keys.alerting, 'status', JSON.stringify(status))
   }
 }

@@ -153,9 +153,7 @@ async function expectAlertsToContinue(lab, { address, network, alertIds }) {
   })
   const { alerts, evaluation } = await lab.readJson('show alerts')
   expect(findMtuCheck(evaluation).accepted).toBe(alertIds.accepted ? 2 : 0)
-  // The scheduled validations are due, and fail for the first time.
-  const faults = alerts.filter(({ summary }) => !summary.startsWith('VALIDATION:'))
-  expect(Object.fromEntries(faults.map(({ id, state }) => [id, state]))).toEqual({
+  expect(Object.fromEntries(alerts.map(({ id, state }) => [id, state]))).toEqual({
     [alertIds.open]: 'firing',
     [alertIds.silenced]: 'firing',
     [alertIds.acknowledged]: 'acknowledged',

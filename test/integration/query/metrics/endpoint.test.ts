@@ -50,7 +50,7 @@ afterAll(async () => {
 const setMasterHeartbeat = (time: number) => store.admin.hset(reader.keys.cluster, 'marker-time', time)
 const putValidation = (at: number) => {
   const result = { check: 'mtu', every: 3_600_000, verdict: 'passed', at, judged: 2, failed: 0, unknown: 0 }
-  return network.putObservation('validation mtu', result)
+  return network.putObservation('verdict validation mtu', result, 'cluster-verdicts')
 }
 
 beforeEach(async () => {
@@ -249,7 +249,6 @@ describe('old state is marked and omitted', () => {
 
   it('for checks and alerts that nothing evaluates', async () => {
     await network.putAlertingStatus(Date.now() - 60_000)
-    await putValidation(Date.now() - 7_200_000)
     expect(await scrape(/^netq_(check_|alerts|alerting|alert_firing|validation_passed)/)).toEqual([
       'netq_alerting_up 0',
       'netq_validation_passed{validation="mtu",check="mtu"} 0',
