@@ -21,6 +21,7 @@ import type { NotifierStore } from '../../../src/notifier/store/notifier-store.t
 import { SettingsCache } from '../../../src/notifier/store/settings-cache.ts'
 import { NotifierSettingsSync, readNotifierSettings } from '../../../src/notifier/store/settings-sync.ts'
 import { batchLineEncoders } from '../../../src/protocol/core/batch.ts'
+import { addSilenceRoute } from '../../../src/protocol/notifier/routes.ts'
 import { listRegexMatches } from '../../../src/settings/notifier/rule-problems.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
@@ -110,7 +111,8 @@ test('a wildcard silences the nodes that it names, until the same pattern ends i
 
 test('a change ends its own silence, and not one with the same comment', async () => {
   const change = { name: 'rack7', nodes: 'leaf01', by: 'bob', hasSilence: true } as never
-  await netq('silence leaf02 for 1h comment until netq change end rack7')
+  const payload = { hostnames: 'leaf02', for: '1h', comment: 'until netq change end rack7' }
+  await api.inject({ method: 'POST', url: addSilenceRoute.path, payload })
   await windows.open(change, Date.now() + 60_000)
   await windows.open(change, Date.now() + 120_000)
   expect((await reader.silences()).map((silence) => silence.change)).toEqual([undefined, 'rack7'])
