@@ -1,4 +1,5 @@
 import type { Alert, AlertingStatus, AlertState, ContinuousCheckResult } from '../../protocol/alerts/alert.ts'
+import type { InEffectCounts } from '../../protocol/alerts/in-effect.ts'
 import type { Severity } from '../../protocol/alerts/notifications.ts'
 import type { ValidationResult } from '../../protocol/alerts/validation-result.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
@@ -33,6 +34,23 @@ export const alertCountMetrics: MetricSet<AlertCount> = {
       'alerts',
       'Number of open alerts; omitted while alerts are not evaluated.',
       ({ count }) => count,
+    ),
+  ],
+}
+
+/** `netq_alerts` counts the acknowledgments, by its label `state`. */
+export const inEffectMetrics: MetricSet<Omit<InEffectCounts, 'acknowledgments'>> = {
+  labels: {},
+  metrics: [
+    defineGauge(
+      'silences',
+      'Number of active silences, as shown by netq show silences.',
+      ({ silences }) => silences,
+    ),
+    defineGauge(
+      'acceptances',
+      'Number of acceptances in effect, as shown by netq show acceptances.',
+      ({ acceptances }) => acceptances,
     ),
   ],
 }

@@ -3,6 +3,7 @@ import {
   alertCountMetrics,
   alertingMetrics,
   checkMetrics,
+  inEffectMetrics,
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
@@ -37,7 +38,14 @@ export function listNetworkMetrics(): NetworkMetric[] {
     ...describe('hosts', hostMetrics, agentInfoMetrics, deviceMetrics, hostLabelMetrics, tableProblemMetrics),
     ...tableMetricSets.flatMap((set) => describe(set.collector, set)),
     ...describe('checks', checkMetrics, validationMetrics),
-    ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics, channelMetrics),
+    ...describe(
+      'alerts',
+      alertingMetrics,
+      alertCountMetrics,
+      inEffectMetrics,
+      openAlertMetrics,
+      channelMetrics,
+    ),
     ...describe('flows', flowMetrics),
     ...sampleSources.flatMap(({ collector, sets }) => describe(collector, ...sets)),
   ]

@@ -11,6 +11,8 @@ import { isSampleStale, type SampleKind } from '../../protocol/stats/samples.ts'
 import { listAgentLabels } from '../../settings/labels/node-labels.ts'
 import { requireSelectedHosts } from '../../settings/labels/selectors.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { isSilenceActive } from '../../protocol/notifier/silence.ts'
+import { countAcceptances } from '../../store/read/accepted-findings.ts'
 import { readAlertingStatus, readAlerts } from '../../store/read/alerts.ts'
 import { readDuties } from '../../store/read/duties.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
@@ -26,6 +28,7 @@ import {
   alertCountMetrics,
   alertingMetrics,
   checkMetrics,
+  inEffectMetrics,
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
@@ -246,10 +249,12 @@ class NetworkScrape {
 
   /** Without evaluation, open alerts stay as they are, but a count of 0 would claim that all is well. */
   private async collectAlerts(status: AlertingStatus | undefined): Promise<void> {
-    const { handle, exposition } = this.context
+    const { handle, store, exposition, now } = this.context
     const open = (await readAlerts(handle)).filter(({ state }) => state !== 'resolved')
     exposition.add(openAlertMetrics, open)
-    exposition.add(channelMetrics, listChannelStates(await readDuties(handle), this.context.now))
+    exposition.add(channelMetrics, listChannelStates(await readDuties(handle), now))
+    const silences = (await store.silences()).filter((silence) => isSilenceActive(silence, now)).length
+    exposition.add(inEffectMetrics, [{ silences, acceptances: await countAcceptances(handle, now) }])
     if (!status) return
     const counts = ALERT_STATES.filter((state) => state !== 'resolved').flatMap((state) =>
       SEVERITIES.map((severity) => ({
