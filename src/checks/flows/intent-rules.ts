@@ -9,6 +9,7 @@ import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
+import { IdentityCache } from '../../network/memo/identity-cache.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Diagnosis } from '../../protocol/alerts/diagnosis.ts'
@@ -22,6 +23,7 @@ import { diagnoseDrop, isGap, listDistinct, listStopNodes } from '../reachabilit
 import { isAwaitingData, toUnverifiedPart } from '../reachability/unverified-paths.ts'
 import { listLostPairs, toExamplePacket, toFailedFlows } from './failed-flows.ts'
 import { applyProbes, describeRefuted, NOT_PROBED, type ProbedRule } from './probe-verdicts.ts'
+import { formatTraceKey, type TraceTally, toTraceTally } from './trace-results.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -42,18 +44,30 @@ export const unreadIntentTest: CheckTest = {
   },
 }
 
+interface IntentTest extends CheckTest {
+  /** Returns the results of the scheduled traces, by `formatTraceKey`. */
+  tallyTraces(snapshot: NetworkState): Map<string, TraceTally>
+}
+
+/** Only a test that has rules can tell of the scheduled traces. */
+export const isIntentTest = (test: CheckTest): test is IntentTest => 'tallyTraces' in test
+
 /** Checks the declared `reach` and `never` rules. */
-export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
+export function createIntentTest(declared: readonly IntentRule[]): CheckTest | IntentTest {
   const rules = declared.filter(({ kind }) => kind !== 'anycast')
   const test = { name: unreadIntentTest.name, needs: [] }
   if (rules.length === 0) return { ...test, createEvaluator: () => () => ({ checked: 0, findings: [] }) }
+  const tallies = new IdentityCache<NetworkState, Map<string, TraceTally>>()
   return {
     ...test,
+    tallyTraces: (snapshot) => tallies.get(snapshot, () => tallyTraces(evaluateRules(snapshot, rules))),
     selectRows: (snapshot, selector) => selectIntentRows(snapshot, selector, rules),
     createEvaluator(snapshot, hostnames = snapshot.hostnames) {
       const selected = new Set(hostnames.filter((hostname) => snapshot.hasAgent(hostname)))
       const checked = new Map<string | undefined, number>()
-      const findings = evaluateRules(snapshot, rules).flatMap((evaluated) => {
+      const results = evaluateRules(snapshot, rules)
+      tallies.set(snapshot, tallyTraces(results))
+      const findings = results.flatMap((evaluated) => {
         const [anchor] = listRuleHosts(evaluated).filter((hostname) => selected.has(hostname))
         checked.set(anchor, (checked.get(anchor) ?? 0) + evaluated.pairs)
         const isAll = selected.size === snapshot.hostCount
@@ -71,6 +85,16 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
       })
     },
   }
+}
+
+function tallyTraces(results: readonly ProbedRule[]): Map<string, TraceTally> {
+  const traces = results.filter(({ rule }) => rule.trace)
+  return new Map(
+    traces.map((one) => [
+      formatTraceKey(one.rule.name, one.rule.since),
+      toTraceTally(one, explainIncomplete(one)),
+    ]),
+  )
 }
 
 /** The routes decide which addresses are solved, and those decide which neighbors are needed. */

@@ -1,16 +1,21 @@
 import { formatSubject, type Verdict } from '../../protocol/checks/verdict-record.ts'
 import { ApiError } from '../../protocol/messages/errors.ts'
 import type { AgentRecord } from '../../protocol/read-model.ts'
+import { TRACE_RULE_PREFIX } from '../../settings/intent/schema.ts'
 import { TRACE_CHECK } from '../../settings/validations/saved-trace.ts'
 import { formatValidationArguments, type ScheduledValidation } from '../../settings/validations/schema.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { selectHosts, selectTests } from '../engine/selection.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { isIntentTest } from '../flows/intent-rules.ts'
+import { formatTraceKey, type TraceTally } from '../flows/trace-results.ts'
 import { type CheckTally, sumTallies, type TestTally } from './test-tally.ts'
 
 /** The outcome of a test on all nodes, and on each list of `hostnames` that a validation has. */
 export interface ViewedOutcome extends TestTally {
   readonly byHostList: ReadonlyMap<string, TestTally>
+  /** Only of the test of the intent. */
+  readonly byTrace?: ReadonlyMap<string, TraceTally>
 }
 
 export interface ViewedTest {
@@ -39,7 +44,7 @@ export class ValidationViews {
 
   /** Returns a signature that changes if the tests must run again. */
   update(validations: readonly ScheduledValidation[]): string {
-    this.validations = validations.filter(({ check }) => check !== TRACE_CHECK)
+    this.validations = validations
     const names = new Set(validations.map(({ name }) => name))
     this.sums = new Map([...this.sums].filter(([name]) => names.has(name)))
     return JSON.stringify(this.validations.filter(getHostList).map(({ check, args }) => [check, args]))
@@ -62,10 +67,13 @@ export class ValidationViews {
   listVerdicts(listTests: (check: string) => readonly ViewedTest[]): Record<string, Verdict> {
     const entries = this.validations.map((validation): [string, Verdict] => {
       const { name, check, every } = validation
-      const found = catchRefusal(() => this.evaluate(validation, listTests(check)))
+      const found =
+        check === TRACE_CHECK
+          ? findTraceResult(validation, listTests('reachability'))
+          : catchRefusal(() => this.evaluate(validation, listTests(check)))
       const tally = found instanceof ApiError ? toUnknown(found.message) : found
       const asked = formatValidationArguments(validation)
-      return [formatSubject('validation', name), { check, every, ...(asked && { asked }), ...tally }]
+      return [formatSubject(name), { check, every, ...(asked && { asked }), ...tally }]
     })
     return Object.fromEntries(entries)
   }
@@ -98,6 +106,14 @@ export class ValidationViews {
     this.sums.set(name, { tallies, sum })
     return sum
   }
+}
+
+function findTraceResult({ name, created }: ScheduledValidation, tests: readonly ViewedTest[]): CheckTally {
+  const intent = tests.find(({ test }) => isIntentTest(test))
+  const tally = intent?.outcome?.byTrace?.get(formatTraceKey(TRACE_RULE_PREFIX + name, created))
+  if (!intent || !tally) return toUnknown('not run yet')
+  const isShown = intent.isCurrent || tally.verdict === 'failed'
+  return isShown ? tally : toUnknown(`the test ${intent.test.name} has no current result`)
 }
 
 /** A stored validation may have arguments that `netq check` refuses, such as the number of no test. */

@@ -35,9 +35,10 @@ export const validationCommands: AdminCommandSpecs = {
     route: validationRoutes.delete,
     body: ({ name }) => ({ name }),
   },
-  // NetQ alerts only with `alert-on-failure`. Here every validation that an operator adds does.
+  // NetQ alerts only with `alert-on-failure`. Here every rule does.
   [`add trace name <name> ${SAVED_TRACE_USAGE} interval <span> [alert-on-failure]`]: {
-    summary: 'Run a trace on a schedule, as a validation, and send a notification when packets are dropped',
+    summary:
+      'Watch a path as a rule of the intent, which alerts when packets are dropped, and record its results',
     values: { name: NAME_HELP },
     examples: ['netq add trace name web 172.16.10.103 from server01 bidir interval 5m'],
     route: validationRoutes.add,

@@ -1,5 +1,5 @@
 /**
- * What the continuous checks have recorded about a subject, such as a validation or an intent rule. The
+ * What the continuous checks have recorded about a subject: a validation, or a scheduled trace. The
  * monitor lists the subjects, `alerts/checks/verdict-recorder.ts` stores their changes, and `show validation`
  * and `show validation-history` show every recorded subject.
  */
@@ -15,7 +15,7 @@ export const VERDICT_KEY_PREFIX = 'verdict '
 export const VERDICT_GAP_KEY = 'verdict-gap'
 
 /** Identifies a subject. Views show it under its name, which has no whitespace. */
-export const formatSubject = (kind: 'validation' | 'rule', name: string) => `${kind} ${name}`
+export const formatSubject = (name: string) => `validation ${name}`
 
 const toSubjectName = (subject: string) => subject.slice(subject.indexOf(' ') + 1)
 

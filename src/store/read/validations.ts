@@ -11,7 +11,7 @@ import type { StoreHandle } from '../client/local-connection.ts'
 import { readValidations } from '../settings/read.ts'
 import { readVerdictState } from './verdicts.ts'
 
-/** Reads the validations and the other recorded subjects, each with its result at `now`. */
+/** Reads the validations and the scheduled traces, each with its result at `now`. */
 export async function readValidationResults(store: StoreHandle, now: number): Promise<ValidationStatus[]> {
   const [validations, state] = await Promise.all([readValidations(store), readVerdictState(store)])
   const isEvaluated = findOpenGap(state, now) === undefined
@@ -20,14 +20,12 @@ export async function readValidationResults(store: StoreHandle, now: number): Pr
     const result = isEvaluated ? { ...record, at: state.recordedUntil! } : toUnevaluatedResult(record, now)
     return toRecordedStatus(subject, result)
   }
-  const declared = validations.map((validation): ValidationStatus => {
+  return validations.map((validation): ValidationStatus => {
     const { name, check, every } = validation
-    const subject = formatSubject('validation', name)
+    const subject = formatSubject(name)
     const record = state.records.get(subject)
-    const isRecorded = record && isSameQuestion(record, { check, asked: formatValidationArguments(validation) })
+    const isRecorded =
+      record && isSameQuestion(record, { check, asked: formatValidationArguments(validation) })
     return isRecorded ? { ...toStatus(subject), every } : { name, check, every }
   })
-  // The record of a deleted validation stays for a moment.
-  const others = [...state.records.keys()].filter((one) => !one.startsWith(formatSubject('validation', '')))
-  return [...declared, ...others.map(toStatus)]
 }
