@@ -92,22 +92,20 @@ function createPeerComparisonTest(
       const findRemoteEnd = indexRemoteEnds(snapshot)
       const areAllKnown = snapshot.hostnames.every(snapshot.createCompletenessTest(needs))
       return (hostname) => {
+        // Has the sessions that count. One that passes has no problem.
         const problems = new Map<StoredRow, RowProblem>()
         for (const localEnd of snapshot.rows(bgpDetailsTable, hostname) ?? []) {
           const remoteEnd = findRemoteEnd(localEnd.row)
           const differences = remoteEnd && findDifferences(localEnd, remoteEnd, snapshot)
-          const problem = differences
-            ? differences.length === 0
-              ? ''
-              : doubtMismatch(
-                  snapshot,
-                  formatShortList(differences),
-                  ...listInputs(localEnd, remoteEnd, snapshot),
-                )
-            : areAllKnown
-              ? undefined
-              : findUnknownPeer(localEnd, needs, snapshot)
-          if (problem !== undefined) problems.set(localEnd, problem === '' ? undefined : problem)
+          if (!differences) {
+            // With nothing to compare, a session counts only if the data of its peer is missing.
+            const unknown = areAllKnown ? undefined : findUnknownPeer(localEnd, needs, snapshot)
+            if (unknown !== undefined) problems.set(localEnd, unknown)
+          } else if (differences.length === 0) problems.set(localEnd, undefined)
+          else {
+            const inputs = listInputs(localEnd, remoteEnd, snapshot)
+            problems.set(localEnd, doubtMismatch(snapshot, formatShortList(differences), ...inputs))
+          }
         }
         return evaluateRows([...problems.keys()], toSubject, (localEnd) => problems.get(localEnd))
       }
