@@ -158,8 +158,6 @@ export class AlertEngine {
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const acceptances = await store.readAcceptances()
-    for (const { alertId, condition } of saved.state.conditions.values())
-      if (condition.source === 'event' && acknowledged.has(alertId)) events.dismissRemoval(condition)
     const now = getTime()
     const router = new AlertRouter(settings, now)
     // The router in use has cached its results.
@@ -172,8 +170,6 @@ export class AlertEngine {
     const hasAgent = (hostname: string) => events.hasAgent(hostname)
     tracker.step([events, ...this.deps.sources, toBriefSource(losses)], {
       now,
-      areNotificationsOn: true,
-      isSeverityByImpact: true,
       graph: this.graph,
       router: this.router,
       hasAgent,

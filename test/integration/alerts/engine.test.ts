@@ -185,7 +185,7 @@ test('a removed session resolves when it is established again, although that rai
   expect(await listOutline()).toEqual(['firing 1', 'resolved 1', 'firing 2', 'resolved 2'])
 })
 
-test('an acknowledgment ends an alert about a removed object, but not one about a failure', async () => {
+test('an acknowledgment ends no alert, and an acceptance ends that of a removed object', async () => {
   await push('leaf02', bgp('established'), REMOVE_BGP)
   await failLink()
   await run(20)
@@ -197,12 +197,19 @@ test('an acknowledgment ends an alert about a removed object, but not one about 
   })
   await store.writeObservations(['1', '2'].map(acknowledge))
   await run(12)
-  const states = (await readAlerts(handle)).map(({ hostname, state }) => `${hostname} ${state}`)
-  expect(states.sort()).toEqual(['leaf01 acknowledged', 'leaf02 resolved'])
-  now += 3_600_000
+  const listStates = async () =>
+    (await readAlerts(handle)).map(({ hostname, state }) => `${hostname} ${state}`).sort()
+  expect(await listStates()).toEqual(['leaf01 acknowledged', 'leaf02 acknowledged'])
+
+  const removed = (await readAlerts(handle)).find(({ hostname }) => hostname === 'leaf02')
+  const record = buildAlertAcceptance(removed.id, removed)
+  await redis.admin.hset(handle.keys.control('acceptances'), record.name, JSON.stringify(record))
   await run(1)
+  expect(await listStates()).toEqual(['leaf01 acknowledged', 'leaf02 resolved'])
+  now += 3_600_000
+  await run(20, createEngine())
   const fields = Object.keys(await store.readObservations()).map((field) => field.split(/[\t ]/)[2])
-  expect(fields.sort()).toEqual(['alert', 'alert-ack', 'past-fault'])
+  expect(fields.sort()).toEqual(['alert', 'alert-ack'])
 })
 
 test('an accepted condition outlives its alert and a failover, and pages when that is undone', async () => {
