@@ -1,13 +1,8 @@
 import type { NotifierSettings } from '../notifier/config/parse.ts'
-import { findSilence, listFilterReceivers, routeEvent } from '../notifier/dispatch/routing.ts'
-import type { AlertNotification, StoredAlert } from '../protocol/alerts/alert.ts'
+import { applyFilters, findSilence, listFilterReceivers } from '../notifier/dispatch/routing.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
-import {
-  type AlertRoutes,
-  type Event,
-  getSeverityRank,
-  type Severity,
-} from '../protocol/alerts/notifications.ts'
+import type { AlertRoutes, Event, Severity } from '../protocol/alerts/notifications.ts'
+import type { UnsentReason } from '../protocol/alerts/unsent-reasons.ts'
 import { isSilenceActive } from '../protocol/notifier/silence.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
@@ -15,36 +10,37 @@ import { getDiagnosis } from './tracked-condition.ts'
 const MAX_CACHED_RESULTS = 100_000
 
 /** The part of a condition that a filter or a silence can match. */
-type Location = Pick<AlertCondition, 'hostname' | 'interface' | 'message' | 'channels'>
-
-/** The views of each of an alert's own faults. */
-type Faults = readonly (readonly AlertCondition[])[]
-
-export interface NotificationRequest {
-  /** The conditions that have not cleared and may be notified. */
-  readonly open: readonly AlertCondition[]
-  readonly faults: Faults
-  /** True if the faults are the result of planned work, although no silence matches them. */
-  readonly isPlanned: boolean
-  /** The highest severity of a condition. */
-  readonly fixedSeverity: Severity
-  /** Describes how the alert has become worse, other than in severity. */
-  readonly update: string | undefined
-  /** The severity at which an operator acknowledged the alert, if one has. */
-  readonly acknowledgedSeverity: Severity | undefined
-  readonly time: number
+interface Location extends Pick<AlertCondition, 'hostname' | 'interface' | 'message' | 'channels'> {
+  /** With `channels`: the threshold rule. */
+  readonly name?: string
 }
 
-/**
- * Decides who is told about an alert: everyone whom the filters select for any of its conditions, as they did
- * for the events of those conditions. Valid for one version of the settings.
- */
+export interface RoutingRequest {
+  /** The conditions that have not cleared. */
+  readonly open: readonly AlertCondition[]
+  /** The views of each of the alert's own faults. */
+  readonly faults: readonly (readonly AlertCondition[])[]
+  /** The severity of the page. */
+  readonly severity: Severity
+  /** The highest severity of a condition. */
+  readonly conditionSeverity: Severity
+  /** True if the whole alert is silenced. It is then routed for the record. */
+  readonly isSilenced: boolean
+}
+
+export interface Routing {
+  readonly routes: AlertRoutes
+  /** Why each other channel is not among them. */
+  readonly skipped: readonly UnsentReason[]
+}
+
+/** Matches conditions with the filters and the silences. Valid for one version of the settings. */
 export class AlertRouter {
   /** Equal for settings that route alike. Only the silences in effect are a part of it. */
   readonly signature: string
   private readonly settings: NotifierSettings
-  private readonly cachedRoutes = new Map<string, AlertRoutes>()
-  private readonly cachedSilences = new WeakMap<AlertCondition, boolean>()
+  private readonly cachedRoutings = new Map<string, Routing>()
+  private readonly cachedSilences = new WeakMap<AlertCondition, string | undefined>()
 
   constructor(settings: NotifierSettings, now: number) {
     const active = settings.silences.filter((silence) => isSilenceActive(silence, now))
@@ -53,115 +49,123 @@ export class AlertRouter {
     this.signature = JSON.stringify(this.settings)
   }
 
+  get hasSilences(): boolean {
+    return this.settings.silences.length > 0
+  }
+
   /** Returns equal text for conditions that would go to the same receivers. */
   getRoutingKey(condition: AlertCondition): string {
     if (this.isSilenced(condition)) return 'silenced'
-    return JSON.stringify(Object.keys(this.route(condition, condition.severity)))
+    return JSON.stringify(Object.keys(this.route(condition, condition.severity).routes))
   }
 
-  /**
-   * Returns the next notification, if one is due: for receivers that do not know the alert yet, or for all if
-   * it has become worse.
-   */
-  findNotification(alert: StoredAlert, request: NotificationRequest): AlertNotification | undefined {
-    const { open, faults, fixedSeverity, update, acknowledgedSeverity, time } = request
-    const last = alert.notification
-    const sent = last?.silenced ? undefined : last
-    const isEscalation =
-      sent !== undefined && getSeverityRank(alert.severity) > getSeverityRank(sent.severity)
-    const isWorse = isEscalation || (sent !== undefined && update !== undefined)
-    // Nobody may have been told yet, because of a silence or a filter.
-    const isWorseThan = (known: Severity) =>
-      sent ? isWorse : update !== undefined || getSeverityRank(alert.severity) > getSeverityRank(known)
-    if (open.length === 0 || (acknowledgedSeverity && !isWorseThan(acknowledgedSeverity))) return undefined
-    const severity = sent && !isEscalation ? sent.severity : alert.severity
-    const silenced = request.isPlanned || this.areFaultsSilenced(faults, fixedSeverity)
-    if (silenced && last) return undefined
-    const own = faults.filter((views) => silenced || !this.areFaultsSilenced([views], fixedSeverity)).flat()
-    const effects = open.filter((condition) => condition.scope !== 'path' && !this.isSilenced(condition))
-    const locations = [...own, ...effects, ...own.flatMap(listShutPort)]
+  /** A cable fails between the nodes of two teams. Both get the alert: each of its locations is routed. */
+  routeAlert(request: RoutingRequest): Routing {
+    const { severity, conditionSeverity } = request
+    const locations = this.listLocations(request)
+    const routings = locations.map((location) => this.route(location, severity))
     // A filter for exactly ERROR must still match an alert that its impact has made CRITICAL.
-    const levels = severity === 'CRITICAL' ? [fixedSeverity, severity] : [severity]
-    const routes = Object.fromEntries(
-      levels.flatMap((level) => locations.flatMap((at) => Object.entries(this.route(at, level)))),
-    )
-    const informed = { ...routes, ...sent?.informed }
-    const uninformed = Object.entries(routes).filter(([name]) => !Object.hasOwn(sent?.informed ?? {}, name))
-    if (!isWorse && uninformed.length === 0) return undefined
-    return {
-      count: (last?.count ?? 0) + 1,
-      time,
-      severity,
-      informed,
-      recipients: isWorse ? informed : Object.fromEntries(uninformed),
-      ...(isEscalation && { escalatedFrom: sent.severity }),
-      ...(isWorse && update !== undefined && { update }),
-      ...(silenced && { silenced }),
-    }
+    const lower = severity === 'CRITICAL' ? locations.map((one) => this.route(one, conditionSeverity)) : []
+    const routes = Object.fromEntries([...lower, ...routings].flatMap((one) => Object.entries(one.routes)))
+    if (this.settings.integrations.length === 0) return { routes, skipped: [{ code: 'no-channel' }] }
+    // The first location is the fault that names the alert.
+    const skipped = routings[0]?.skipped.filter(({ channel }) => !Object.hasOwn(routes, channel!)) ?? []
+    return { routes, skipped }
   }
 
   /**
-   * Returns true if silences match all faults of an alert, and so their effects.
+   * Returns the name of a silence that matches any view of a fault.
    * @param severity that of the worst effect: a silence for warnings does not match their outage
    */
-  areFaultsSilenced(faults: Faults, severity?: Severity): boolean {
-    const isMatched = (view: AlertCondition) =>
-      this.isSilenced(view) &&
-      (!severity || severity === view.severity || this.isSilenced({ ...view, severity }))
-    return faults.every((views) => views.some(isMatched))
+  findFaultSilence(views: readonly AlertCondition[], severity?: Severity): string | undefined {
+    for (const view of views.filter((one) => this.isSilenced(one))) {
+      const isAsSevere = severity === undefined || severity === view.severity
+      const name = this.findConditionSilence(isAsSevere ? view : { ...view, severity })
+      if (name !== undefined) return name
+    }
+    return undefined
   }
 
   isSilenced(condition: AlertCondition): boolean {
-    if (!this.hasSilences) return false
-    if (!this.cachedSilences.has(condition)) this.cachedSilences.set(condition, this.matchSilences(condition))
-    return this.cachedSilences.get(condition)!
-  }
-
-  get hasSilences(): boolean {
-    return this.settings.silences.length > 0
+    return this.findConditionSilence(condition) !== undefined
   }
 
   isNodeSilenced(hostname: string, severity: Severity = 'ERROR'): boolean {
     return findSilence(toEvent({ hostname, message: '' }, severity), this.settings) !== undefined
   }
 
-  private matchSilences(condition: AlertCondition): boolean {
+  /** The owners of a silenced part get no page. A lost path is routed only as an alert's own fault. */
+  private listLocations({ open, faults, conditionSeverity, isSilenced }: RoutingRequest): Location[] {
+    const own = faults
+      .filter((views) => isSilenced || this.findFaultSilence(views, conditionSeverity) === undefined)
+      .flat()
+    const effects = open.filter(
+      (condition) => condition.scope !== 'path' && !condition.isSentAsEvent && !this.isSilenced(condition),
+    )
+    return [...own, ...effects, ...own.flatMap(listShutPort)]
+  }
+
+  private findConditionSilence(condition: AlertCondition): string | undefined {
+    if (!this.hasSilences) return undefined
+    if (!this.cachedSilences.has(condition)) this.cachedSilences.set(condition, this.matchSilences(condition))
+    return this.cachedSilences.get(condition)
+  }
+
+  private matchSilences(condition: AlertCondition): string | undefined {
     const { source, name, peer, message, severity } = condition
     const { kind, gap, doubt, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)
     const thresholdRule = source === 'threshold' ? name : undefined
-    const matches = (location: Location, type?: string) =>
-      findSilence(toEvent(location, severity, type), this.settings, thresholdRule) !== undefined
-    const matchesAll = (nodes: readonly string[]) =>
-      nodes.length > 0 && nodes.every((hostname) => matches({ hostname, message }))
-    // The node blamed for a missing route may be only one of those that lack it.
-    if (gap) return matchesAll(gap.origins) || matchesAll(gap.nodes)
-    // A silence at one end of a cable or a session also matches what the other end reports about it.
+    const match = (location: Location, type?: string) =>
+      findSilence(toEvent(location, severity, type), this.settings, thresholdRule)
+    const matchAll = (nodes: readonly string[] = []) => {
+      const matchNode = (hostname: string) => match({ hostname, message })
+      return nodes.length > 0 && nodes.every((node) => matchNode(node)) ? matchNode(nodes[0]!) : undefined
+    }
+    // A route is missing on three leaves. A silence of the one that is blamed does not match it.
+    if (gap) return matchAll(gap.origins) ?? matchAll(gap.nodes)
+    // leaf01 is silenced, and spine01 reports the cable or the session to it.
     const far =
       peer === undefined || kind === 'drop' ? [] : [{ hostname: peer, interface: peerInterface, message }]
-    return (
-      [condition, ...listShutPort(condition), ...far].some((location) => matches(location)) ||
-      [remoteNodes, doubt?.from ?? [], doubt?.to ?? []].some(matchesAll) ||
-      (source === 'event' && matches(condition, name))
-    )
+    for (const location of [condition, ...listShutPort(condition), ...far]) {
+      const silence = match(location)
+      if (silence !== undefined) return silence
+    }
+    // leaf01 reports that it cannot verify its paths to server01, which is silenced.
+    const ofOtherNodes = matchAll(remoteNodes) ?? matchAll(doubt?.from) ?? matchAll(doubt?.to)
+    if (ofOtherNodes !== undefined) return ofOtherNodes
+    // A silence for `type: Link` matches the condition that such an event has begun.
+    return source === 'event' ? match(condition, name) : undefined
   }
 
-  private route(location: Location, severity: Severity): AlertRoutes {
-    // A rule whose channels have all been deleted follows the filters.
-    const output = location.channels?.filter((name) =>
-      this.settings.integrations.some((integration) => integration.name === name),
-    )
-    if (output?.length)
-      return Object.fromEntries(
-        listFilterReceivers({ output }, this.settings).map((name) => [name, 'channel']),
-      )
+  private route(location: Location, severity: Severity): Routing {
+    const ownChannels = this.routeToOwnChannels(location)
+    if (ownChannels) return ownChannels
     const key = [severity, location.hostname, location.interface, location.message].join('\t')
-    let routes = this.cachedRoutes.get(key)
-    if (routes) return routes
-    const matches = [...routeEvent(toEvent(location, severity), this.settings)]
-    routes = Object.fromEntries(matches.map(([name, { filter }]) => [name, filter]))
-    if (this.cachedRoutes.size >= MAX_CACHED_RESULTS) this.cachedRoutes.clear()
-    this.cachedRoutes.set(key, routes)
-    return routes
+    const cached = this.cachedRoutings.get(key)
+    if (cached) return cached
+    const { routes, skipped } = applyFilters(toEvent(location, severity), this.settings)
+    const routing = {
+      routes: Object.fromEntries([...routes].map(([name, { filter }]) => [name, filter])),
+      skipped,
+    }
+    if (this.cachedRoutings.size >= MAX_CACHED_RESULTS) this.cachedRoutings.clear()
+    this.cachedRoutings.set(key, routing)
+    return routing
+  }
+
+  /** A threshold rule names its channels. If they have all been deleted, it follows the filters. */
+  private routeToOwnChannels({ channels, name: rule }: Location): Routing | undefined {
+    if (!channels) return undefined
+    const existing = this.settings.integrations.map(({ name }) => name)
+    const output = channels.filter((name) => existing.includes(name))
+    if (output.length === 0) return undefined
+    const receivers = listFilterReceivers({ output }, this.settings)
+    return {
+      routes: Object.fromEntries(receivers.map((name) => [name, 'channel'])),
+      skipped: existing
+        .filter((channel) => !output.includes(channel))
+        .map((channel) => ({ code: 'other-channels', channel, ...(rule && { name: rule }) })),
+    }
   }
 }
 

@@ -13,17 +13,27 @@ const MAX_NAMES = 2000
 
 type End = LostTraffic['from']
 
+/** A loss with all names at both ends. */
+export interface ExactLoss extends LostTraffic {
+  readonly from: readonly string[]
+  readonly to: readonly string[]
+}
+
 export function listLostTraffic(members: readonly TrackedCondition[]): Pick<StoredAlert, 'losses' | 'flows'> {
   const open = members.filter(isOpen)
-  const all = open.flatMap(toLostTraffic)
-  const merged = mergeEnds(mergeEnds(all, 'to'), 'from')
-  const nameCount = merged.reduce((sum, { from, to }) => sum + (from?.length ?? 0) + (to?.length ?? 0), 0)
-  const losses = merged.length > MAX_LOSSES || nameCount > MAX_NAMES ? generalize(merged) : merged
+  const losses = condenseLosses(open.flatMap(listExactLosses))
   const flows = limitFlowNames(open.flatMap(({ condition }) => getDiagnosis(condition).flows ?? []))
   return { ...(losses.length > 0 && { losses }), ...(flows.length > 0 && { flows }) }
 }
 
-function toLostTraffic({ condition }: TrackedCondition): LostTraffic[] {
+/** Returns losses that fit into a row, and have at least the pairs of these. */
+export function condenseLosses(losses: readonly LostTraffic[]): LostTraffic[] {
+  const merged = mergeEnds(mergeEnds(losses.map(shortenEnds), 'to'), 'from')
+  const nameCount = merged.reduce((sum, { from, to }) => sum + (from?.length ?? 0) + (to?.length ?? 0), 0)
+  return merged.length > MAX_LOSSES || nameCount > MAX_NAMES ? generalize(merged) : merged
+}
+
+export function listExactLosses({ condition }: TrackedCondition): ExactLoss[] {
   const { kind, loss, hasPorts, isSizeDependent, isUnanswered, isSevered } = getDiagnosis(condition)
   if (!loss) return []
   const protocol = hasPorts && condition.examplePath?.protocol
@@ -35,7 +45,7 @@ function toLostTraffic({ condition }: TrackedCondition): LostTraffic[] {
     ...(isMeasured && { measured: true as const }),
     ...(isPartial && { partial: true as const }),
   }
-  return listPairs(loss).map(({ from, to }) => shortenEnds({ from, to, ...traits }))
+  return listPairs(loss).map(({ from, to }) => ({ from, to, ...traits }))
 }
 
 function listPairs(loss: TrafficLoss): readonly Pick<TrafficLoss, 'from' | 'to'>[] {

@@ -2,17 +2,45 @@
 
 import { isInSubnet } from '../base/text/net/ip.ts'
 import { formatScope, type LostPairs } from '../protocol/alerts/diagnosis.ts'
-import { ONSET_MS } from '../protocol/alerts/timing.ts'
+import { ONSET_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
+import type { AlertTable } from './alert-table.ts'
+import type { ConditionTable } from './condition-table.ts'
 import { findUserLoss } from './impact.ts'
+import type { LagContext } from './lagging-views.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { listObjects } from './relations.ts'
-import { getDiagnosis, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 /**
- * Returns the failed objects that had lost every path of a new member before it began, if there are such.
- * @param paged the members before that, because a fault that comes first on a path takes it over
+ * leaf03 is cut off, and has paged. A discard route for it now repeats that loss, and so is not CRITICAL,
+ * until leaf03 is repaired or its alert is accepted.
+ * @param paged the members of the paging alerts before this step, because a fault that comes first on a path
+ * takes it over
  */
-export function findEarlierFaults(
+export function markRepeats(
+  conditions: ConditionTable,
+  alerts: AlertTable,
+  paged: readonly TrackedCondition[],
+  { now, graph }: LagContext,
+): void {
+  const members = conditions.list()
+  const lasting = new Set(
+    members
+      .filter(({ isOriginal, clearedAt = now }) => isOriginal && now - clearedAt < STABLE_MS)
+      .filter(({ alertId }) => !alerts.isPageWithheld(alertId))
+      .flatMap(({ condition }) => listObjects(condition)),
+  )
+  for (const member of members.filter(isOpen)) {
+    const isNew = member.detectedAt === now && lasting.size > 0
+    const repeats = isNew ? findEarlierFaults(member, paged, graph) : member.repeats
+    if (!repeats) continue
+    const { repeats: _, ...plain } = member
+    conditions.put(repeats.every((name) => lasting.has(name)) ? { ...plain, repeats } : plain)
+  }
+}
+
+/** Returns the failed objects that had lost every path of a new member before it began, if there are such. */
+function findEarlierFaults(
   member: TrackedCondition,
   paged: readonly TrackedCondition[],
   graph: NetworkGraph,

@@ -1,15 +1,16 @@
 import { forEachTransition, type RowTransition } from '../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../history/read/history-access.ts'
 import { parseTransition } from '../history/read/parsed-change.ts'
-import { BOUNCE_MS } from '../protocol/alerts/resolution-wait.ts'
+import { BOUNCE_MS, MAX_BOUNCE_PAUSE_MS } from '../protocol/alerts/resolution-wait.ts'
 import { AFTERMATH_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
 import { carrierTable, countMissedLosses } from '../tables/link/carrier.ts'
 import { linkTable, toLinkEvent } from '../tables/link/link.ts'
 import { isCabledPort } from './engine/link-pairs.ts'
 
+export { MAX_BOUNCE_PAUSE_MS }
+
 /** This many bounces in a row are flapping, until the link has been quiet for the longest pause. */
 const MIN_BOUNCES = 3
-export const MAX_BOUNCE_PAUSE_MS = 300_000
 /** The time that the history must cover to show the slowest such run. */
 export const BOUNCE_RUN_MS = MIN_BOUNCES * MAX_BOUNCE_PAUSE_MS
 /** A port that comes up is reset by its firmware, its driver and its configuration. */
@@ -83,27 +84,37 @@ function staysUp({ before = '', after = '' }: RowTransition): boolean {
   )
 }
 
-/** A port starts up when its node boots, or after a long loss, in which the other end may have. */
+/** A port may bounce while it negotiates. That is not flapping. */
+class WarmUp {
+  private startedAt = Number.NEGATIVE_INFINITY
+  private bounceCount = 0
+
+  /** Does nothing if a later warm-up has begun. */
+  restartAt(time: number): void {
+    if (time <= this.startedAt) return
+    this.startedAt = time
+    this.bounceCount = 0
+  }
+
+  /** Returns true if a bounce is a part of the warm-up, and counts it. */
+  allowBounce(time: number): boolean {
+    if (time - this.startedAt > AFTERMATH_MS || this.bounceCount >= MAX_STARTUP_BOUNCES) return false
+    this.bounceCount++
+    return true
+  }
+}
+
 function classifySpans(spans: readonly DownSpan[], bootTime = Number.NEGATIVE_INFINITY): CarrierLoss[] {
   const losses: CarrierLoss[] = []
-  let startedAt = Number.NEGATIVE_INFINITY
-  let startupBounceCount = 0
+  const warmUp = new WarmUp()
   for (const { start, end, isFailure } of spans.toSorted((a, b) => a.start - b.start)) {
     const durationMs = (end ?? Number.POSITIVE_INFINITY) - start
-    const latestStart = Math.max(
-      durationMs >= STABLE_MS ? (end ?? start) : startedAt,
-      bootTime <= start ? bootTime + AFTERMATH_MS : startedAt,
-    )
-    if (latestStart > startedAt) {
-      startedAt = latestStart
-      startupBounceCount = 0
-    }
+    // The node has booted, and takes a minute to bring its ports up.
+    if (bootTime <= start) warmUp.restartAt(bootTime + AFTERMATH_MS)
+    // The link was down for so long that the far end may have booted.
+    if (durationMs >= STABLE_MS) warmUp.restartAt(end ?? start)
     if (!isFailure) continue
-    const isBrief = durationMs <= BOUNCE_MS
-    const isStartupBounce =
-      isBrief && start - startedAt <= AFTERMATH_MS && startupBounceCount < MAX_STARTUP_BOUNCES
-    if (isStartupBounce) startupBounceCount++
-    losses.push({ time: start, isBounce: isBrief && !isStartupBounce })
+    losses.push({ time: start, isBounce: durationMs <= BOUNCE_MS && !warmUp.allowBounce(start) })
   }
   return losses
 }

@@ -1,6 +1,5 @@
 import type { Recurrence } from '../protocol/alerts/alert.ts'
-import { FLAPPING_RETURNS } from '../protocol/alerts/resolution-wait.ts'
-import { FLAP_HOLD_MS } from '../protocol/alerts/timing.ts'
+import { FLAPPING_PAUSE_MS } from '../protocol/alerts/timing.ts'
 
 const MAX_REMEMBERED_FAULTS = 500
 
@@ -9,33 +8,24 @@ export interface PastFault extends Recurrence {
   readonly clearedAt: number
 }
 
-export const addReturn = ({ returns, longestPauseMs, ...rest }: Recurrence, pauseMs: number): Recurrence => ({
-  ...rest,
-  returns: returns + 1,
-  longestPauseMs: Math.max(longestPauseMs, pauseMs),
-})
+export const addReturn = ({ objects, returns }: Recurrence): Recurrence => ({ objects, returns: returns + 1 })
 
-/** For a fault whose returns were too brief to page. */
-export const markFlapping = (recurrence: Recurrence): Recurrence => ({
-  ...recurrence,
-  returns: Math.max(recurrence.returns, FLAPPING_RETURNS),
-})
-
-/** The faults that have paged and ended, by the ID of their last alert. */
+/** The faults that have paged and recently ended, by the ID of their last alert. */
 export class FaultMemory extends Map<string, PastFault> {
   /** Returns the record of a fault that begins, and drops its predecessor. */
-  recall(objects: readonly string[], since: number): Recurrence {
-    const [id, past] =
-      this.entries().find(([, fault]) => fault.objects.some((name) => objects.includes(name))) ?? []
-    if (!past) return { objects, returns: 0, longestPauseMs: 0 }
-    this.delete(id!)
-    const { clearedAt, ...recurrence } = past
-    return addReturn({ ...recurrence, objects }, since - clearedAt)
+  recall(objects: readonly string[]): Recurrence {
+    for (const [id, past] of this) {
+      if (!past.objects.some((name) => objects.includes(name))) continue
+      this.delete(id)
+      return addReturn({ objects, returns: past.returns })
+    }
+    return { objects, returns: 0 }
   }
 
-  expire(now: number, holdMs = FLAP_HOLD_MS): void {
+  /** Forgets the faults that have stayed away, so that their next failure is a first one. */
+  expire(now: number): void {
     const newestFirst = [...this].sort(([, a], [, b]) => b.clearedAt - a.clearedAt)
     for (const [index, [id, { clearedAt }]] of newestFirst.entries())
-      if (index >= MAX_REMEMBERED_FAULTS || now - clearedAt > holdMs) this.delete(id)
+      if (index >= MAX_REMEMBERED_FAULTS || now - clearedAt >= FLAPPING_PAUSE_MS) this.delete(id)
   }
 }

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { errorMessage } from '../../../src/base/platform/log.ts'
-import { MAX_BOUNCE_PAUSE_MS } from '../../../src/checks/carrier-losses.ts'
+import { MAX_BOUNCE_PAUSE_MS } from '../../../src/protocol/alerts/resolution-wait.ts'
 import { until } from '../../util/until.ts'
 import { withRouterMacRepair } from '../router-mac-repair.ts'
 import type { Pager } from './pager.ts'

@@ -11,9 +11,9 @@ import {
   MIN_OUTAGE_MS,
   type Outage,
 } from '../../protocol/outages/outage.ts'
-import { listOwnFaults } from '../alert-row.ts'
 import { measureExtent } from '../impact.ts'
 import type { NetworkGraph } from '../network-graph.ts'
+import { listOwnFaults } from '../own-faults.ts'
 import { describeSubject } from '../titles.ts'
 import { formatConditionId, getCausalRank, isOpen, type TrackedCondition } from '../tracked-condition.ts'
 import { isMeasured, type LossSelector, type UserLoss } from './loss-selection.ts'

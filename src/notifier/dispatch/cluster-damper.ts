@@ -128,12 +128,12 @@ export class ClusterDamper {
     const incident: Incident = this.incidents.get(name) ?? {
       rank: 0,
       width: 0,
-      recurrence: this.memory.recall([name], time),
+      recurrence: this.memory.recall([name]),
       members: {},
     }
     this.incidents.set(name, incident)
     const { members, clearedAt, recurrence } = incident
-    if (clearedAt !== undefined) incident.recurrence = addReturn(recurrence, time - clearedAt)
+    if (clearedAt !== undefined) incident.recurrence = addReturn(recurrence)
     incident.clearedAt = undefined
     const member = { ...members[subject], since: members[subject]?.since ?? time }
     members[subject] = member

@@ -1,5 +1,6 @@
 import { isFullRegexMatch } from '../../base/text/parse/regex.ts'
 import type { FilterRule, FilterRuleKey } from '../../protocol/alerts/notifications.ts'
+import type { UnsentReason } from '../../protocol/alerts/unsent-reasons.ts'
 import { isReplacedByAlerts } from '../../protocol/events/alert-event.ts'
 import { isSilenceActive } from '../../protocol/notifier/silence.ts'
 import { type Event, SEVERITIES, type Severity } from '../channel.ts'
@@ -41,19 +42,43 @@ export function routeEvent(
         .filter(([name]) => !event.alert!.isCorrection || takesCorrections(name, settings))
         .map(([name, filter]) => [name, { filter, ...route }]),
     )
+  const { routes } = applyFilters(event, settings, prefersAlerts)
+  return isSilenced ? new Map([...routes].map(([name, found]) => [name, { ...found, ...route }])) : routes
+}
+
+/** Returns the receivers that the filters select, and why each other channel is not among them. */
+export function applyFilters(
+  event: Event,
+  settings: NotifierSettings,
+  prefersAlerts = false,
+): { readonly routes: ReadonlyMap<string, ReceiverRoute>; readonly skipped: readonly UnsentReason[] } {
   const routes = new Map<string, ReceiverRoute>()
+  const unmetSeverities = new Map<string, Severity>()
+  let terminating: NotifierFilter | undefined
   for (const filter of settings.filters) {
     if (findMismatches(filter.rule, event, settings).length > 0) continue
     const isReplaced = prefersAlerts && isReplacedForFilter(event, filter)
     for (const name of listFilterReceivers(filter, settings)) {
-      if (routes.has(name) || getUnmetSeverity(event, name, settings)) continue
+      const minSeverity = getUnmetSeverity(event, name, settings)
+      if (minSeverity) unmetSeverities.set(name, minSeverity)
+      if (routes.has(name) || minSeverity) continue
       if (event.isPlanned && settings.integrations.some((entry) => entry.name === name)) continue
       if (isReplaced && !needsReplacedEvent(event, name, settings)) continue
-      routes.set(name, { filter: filter.name, ...route, ...(isReplaced && { isReplacedByAlert: true }) })
+      routes.set(name, { filter: filter.name, ...(isReplaced && { isReplacedByAlert: true }) })
     }
-    if (filter.terminateOnMatch) break
+    if (!filter.terminateOnMatch) continue
+    terminating = filter
+    break
   }
-  return routes
+  const explainSkip = (channel: string): UnsentReason => {
+    const minSeverity = unmetSeverities.get(channel)
+    if (minSeverity) return { code: 'below-severity', channel, name: minSeverity }
+    if (!terminating) return { code: 'no-filter', channel }
+    if (terminating.output === 'None') return { code: 'dropped', channel, name: terminating.name }
+    return { code: 'other-output', channel, name: terminating.name }
+  }
+  const others = settings.integrations.filter(({ name }) => !routes.has(name))
+  return { routes, skipped: others.map(({ name }) => explainSkip(name)) }
 }
 
 /** Alertmanager updates an alert in place. PagerDuty would reopen an incident that a person has resolved. */

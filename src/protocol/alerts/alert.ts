@@ -3,6 +3,7 @@ import type { LostTraffic } from './alert-losses.ts'
 import type { AlertCondition } from './condition.ts'
 import type { AlertHeadline } from './headline.ts'
 import type { AlertRoutes, Severity } from './notifications.ts'
+import type { UnsentReason } from './unsent-reasons.ts'
 import type { ValidationResult } from './validation-result.ts'
 import type { StoredWait } from './waits.ts'
 
@@ -39,11 +40,6 @@ export interface Recurrence {
   /** Identifies the fault. */
   readonly objects: readonly string[]
   readonly returns: number
-  readonly longestPauseMs: number
-  /** A return that lasts this long is notified. */
-  readonly lastingMs?: number
-  /** The setting `flap-hold`, unless it has always had its default. */
-  readonly holdMs?: number
 }
 
 /** The change that most likely caused an alert, as `check all explain` ranks it. */
@@ -113,11 +109,17 @@ export interface StoredAlert {
   readonly lostNodeCount?: number
   /** Likewise, the flows that a packet filter drops. */
   readonly filteredFlows?: readonly string[]
+  /** Likewise, the pairs that it cuts off. */
+  readonly filteredLosses?: readonly LostTraffic[]
+  /** Since when it has dropped more than those. */
+  readonly furtherDropsAt?: number
   /** The most significant first. */
   readonly conditions: readonly StoredCondition[]
   /** The number of further conditions that did not fit. */
   readonly omitted?: number
   readonly notification?: AlertNotification
+  /** Why its next page is held back, and why a channel has had none. Absent up to release 0.5.0. */
+  readonly unsent?: readonly UnsentReason[]
 }
 
 /** The row `alert-ack <id>`. */

@@ -75,8 +75,6 @@ export interface AlertCondition {
   readonly forMs?: number
   /** The integrations to notify, in place of those that the filters select. */
   readonly channels?: readonly string[]
-  /** Set for an operator's own rule, which notifies even if alert notifications are off. */
-  readonly alwaysNotify?: true
   /** The Loss ID of its finding, which other conditions may share. */
   readonly lossId?: string
   /** For a check's failure: the name of the acceptance whose pattern covers it. */

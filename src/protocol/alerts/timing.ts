@@ -34,5 +34,7 @@ export const PAGE_DEADLINE_MS = 75_000
 export const LEFTOVER_MS = 120_000
 /** What has ended stays in the store for this long, so that queries need not wait for the history. */
 export const RETENTION_MS = 15 * 60_000
-/** The default and the largest value of `flap-hold`. */
-export const FLAP_HOLD_MS = 2 * 86_400_000
+/** A fault that returns sooner is the same one. A flapping fault that stays, or stays away, has settled. */
+export const FLAPPING_PAUSE_MS = 10 * 60_000
+/** A fault that keeps flapping pages this often. */
+export const FLAPPING_REPEAT_MS = 60 * 60_000

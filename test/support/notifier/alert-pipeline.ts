@@ -37,6 +37,8 @@ export class AlertPipeline {
   readonly network: FakeNetwork
   readonly events = []
   readonly silenced = new Set<string>()
+  /** The IDs of the acknowledged alerts. */
+  readonly acknowledged = new Set<string>()
   /** The IDs of the accepted alerts, and the other acceptances. */
   readonly accepted = new Set<string>()
   acceptances = []
@@ -298,11 +300,9 @@ export class AlertPipeline {
       now,
       graph: this.graph,
       router: this.router,
-      areNotificationsOn: true,
-      isSeverityByImpact: true,
       hasAgent: (hostname) => this.network.agents.has(hostname),
       watermarks,
-      isAcknowledged: () => false,
+      isAcknowledged: (id) => this.acknowledged.has(id),
       acceptances: [
         ...this.acceptances,
         ...[...this.accepted].map((id) => buildAlertAcceptance(id, this.tracker.getState().alerts.get(id))),

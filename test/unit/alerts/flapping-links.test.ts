@@ -81,7 +81,11 @@ test('a link that flaps every four minutes pages once, and resolves after the re
     await scenario.keep(12)
   }
   expect([scenario.pages, scenario.open.length]).toEqual([[PAGE], 1])
-  scenario.now += 60_000
+  // The check passes again five minutes after the last loss, and the alert resolves after ten.
+  scenario.now += 50_000
+  await scenario.keep(45)
+  scenario.now += 240_000
+  expect((await scenario.keep(5)).open).toHaveLength(1)
   expect(await scenario.keep(45)).toMatchObject({ pages: [PAGE], open: [] })
 })
 

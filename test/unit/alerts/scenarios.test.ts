@@ -333,19 +333,29 @@ describe('planned work', () => {
   })
 })
 
-test.each([20, 600, 40_000])(
-  'a link that fails every %i s pages three times, and ends once it stays up',
+/** A new master takes over in each pause. */
+async function failRepeatedly(pauseSeconds: number): Promise<Scenario> {
+  const scenario = await Scenario.start()
+  for (let i = 0; i < 6; i++) {
+    await scenario.keep(15, UPLINK)
+    await scenario.keep(19)
+    scenario.now += (pauseSeconds - 20) * 1000
+    await scenario.failOver().run(1)
+  }
+  return scenario
+}
+
+test.each([20, 500])(
+  'a link that fails after every %i s pages three times, and ends once it stays up',
   async (seconds) => {
-    const scenario = await Scenario.start()
-    for (let i = 0; i < 8; i++) {
-      await scenario.keep(15, UPLINK)
-      await scenario.keep(19)
-      scenario.now += (seconds - 20) * 1000
-      await scenario.failOver().run(1)
-    }
+    const scenario = await failRepeatedly(seconds)
     expect(scenario.pages).toEqual([UPLINK_PAGE, UPLINK_PAGE, `${UPLINK_PAGE} (flapping)`])
-    expect(scenario.open).toMatchObject([{ recurrence: { returns: 7 } }])
-    scenario.now += seconds * 1000
-    expect((await scenario.run(90)).open).toEqual([])
+    expect(scenario.open).toMatchObject([{ recurrence: { returns: 5 } }])
+    scenario.now += (600 - seconds) * 1000
+    expect((await scenario.run(5)).open).toEqual([])
   },
 )
+
+test.each([610, 40_000])('a link that fails after every %i s pages each time', async (seconds) => {
+  expect(await failRepeatedly(seconds)).toMatchObject({ pages: Array(6).fill(UPLINK_PAGE), open: [] })
+})

@@ -104,7 +104,6 @@ class Simulation {
       const before = this.tracker.getState().alerts
       this.tracker.step(sources, {
         now: this.now,
-        areNotificationsOn: true,
         router: new AlertRouter(this.settings, this.now),
         hasAgent: (hostname) => hostname !== 'isp',
         watermarks: new Watermarks(),
@@ -112,7 +111,6 @@ class Simulation {
         findCause: () => undefined,
         isSearching: () => false,
         acceptances: [],
-        isSeverityByImpact: true,
         graph: new NetworkGraph(NO_WIRING),
         ...this.context,
       })
@@ -232,19 +230,6 @@ describe('the life of an alert', () => {
 describe('notifications', () => {
   const down = link('leaf01', 'swp51', 'spine01')
 
-  test('are not sent while they are off, except for an operator’s rule, and catch up when turned on', () => {
-    const simulation = new Simulation().raise(
-      down,
-      disk('leaf09', { alwaysNotify: true, channels: ['chat'] }),
-    )
-    simulation.context = { areNotificationsOn: false }
-    expect(simulation.run(30).events).toMatchObject([
-      { hostname: 'leaf09', alert: { routes: { chat: 'channel' } } },
-    ])
-    simulation.context = {}
-    expect(simulation.run(1).events).toHaveLength(2)
-  })
-
   test('an alert that was never sent resolves without an event', () => {
     const simulation = new Simulation().raise(condition('local', '10.0.0.6', { isSentAsEvent: true })).run(20)
     expect(simulation.alerts).toMatchObject([{ state: 'firing' }])
@@ -323,25 +308,17 @@ describe('receivers', () => {
     expect([simulation.events[0].severity, simulation.audiences]).toEqual(['CRITICAL', ['pager syslog']])
   })
 
-  test.each([
-    [true, 'chat syslog'],
-    [false, 'chat pager syslog'],
-  ])('with severity by impact %s, a spare port goes to %s', (isSeverityByImpact, audience) => {
-    const simulation = new Simulation().raise({
-      ...cable[0],
-      diagnosis: { kind: 'link-down', isSpare: true },
-    })
-    simulation.context = { isSeverityByImpact }
-    expect(simulation.run(16).audiences).toEqual([audience])
+  test('a spare port is below the severity of the pager', () => {
+    const spare = { ...cable[0], diagnosis: { kind: 'link-down', isSpare: true } }
+    expect(new Simulation().raise(spare).run(16).audiences).toEqual(['chat syslog'])
   })
 
-  test('with fixed severities, an alert that gains lost traffic is sent again', () => {
+  test('an alert that gains lost traffic is sent again', () => {
     const simulation = new Simulation().raise(...cable)
-    simulation.context = { isSeverityByImpact: false }
     simulation.run(600).raise(missingRoute('spine01', 'leaf01')).run(5)
     expect(simulation.events).toMatchObject([
       {},
-      { severity: 'ERROR', message: expect.stringContaining('now affects leaf01') },
+      { severity: 'CRITICAL', message: expect.stringContaining('now affects leaf01') },
     ])
   })
 
@@ -830,20 +807,124 @@ describe('a page', () => {
     const simulation = start({ watermarks: behind() })
     expect([simulation.run(75).events.length, simulation.run(1).events.length]).toEqual([0, 1])
   })
+})
+
+describe('a fault that keeps returning', () => {
+  const MINUTE = 60
+  const down = link('leaf01', 'swp51', 'spine01')
+  const repeat = (simulation, count, downSeconds, upSeconds) => {
+    for (let i = 0; i < count; i++) simulation.raise(down).run(downSeconds).clear().run(upSeconds)
+    return simulation
+  }
+  /** Its third alert is open, and the link is up. */
+  const startFlapping = () => repeat(new Simulation(), 3, 10, 20)
+  const listPages = ({ events }) => events.filter(({ recovers }) => !recovers).map(({ alert }) => alert)
+  const listUpdates = (simulation) => listPages(simulation).flatMap(({ update }) => update ?? [])
+
+  test('pages three times, and resolves after ten stable minutes', () => {
+    const simulation = repeat(startFlapping(), 4, 10, 9 * MINUTE)
+    expect(simulation.outline.slice(4)).toEqual(['firing 3'])
+    expect(simulation.alerts.at(-1)).toMatchObject({ state: 'firing', unsent: [{ code: 'flapping' }] })
+    expect(simulation.run(MINUTE).alerts.at(-1).state).toBe('firing')
+    expect(simulation.run(1).alerts.at(-1).state).toBe('resolved')
+  })
+
+  test('pages for an outage of nine minutes in every hour, each time as a first failure', () => {
+    const simulation = repeat(startFlapping().run(51 * MINUTE), 3, 9 * MINUTE, 51 * MINUTE)
+    const pages = listPages(simulation).slice(3)
+    expect(pages.map(({ id, summary }) => `${id} ${summary}`)).toEqual(
+      ['4', '5', '6'].map((id) => `${id} leaf01 swp51 to spine01 swp1 is down`),
+    )
+  })
+
+  test.each([false, true])('pages for each return of ten minutes; acknowledged: %s', (isAcknowledged) => {
+    const simulation = startFlapping()
+    simulation.context = { isAcknowledged: () => isAcknowledged }
+    repeat(simulation, 3, 25 * MINUTE, MINUTE)
+    expect(listUpdates(simulation)).toEqual(Array(3).fill('has now lasted for 10m:0s'))
+  })
 
   test.each([
-    [0, 6, 'resolved'],
-    [600_000, 3, 'resolved'],
-    [undefined, 3, 'firing'],
-  ])('of a recurring fault follows a flap-hold of %s ms', (flapHoldMs, count, state) => {
-    const simulation = start({ flapHoldMs })
-    for (let n = 0; n < 6; n++)
-      simulation
-        .raise(link('leaf01', 'swp51', 'spine01'))
-        .run(10)
-        .clear()
-        .run(500)
-    expect(simulation.events.filter(({ recovers }) => !recovers)).toHaveLength(count)
-    expect(simulation.run(110).alerts.at(-1).state).toBe(state)
+    [false, ['keeps returning', 'keeps returning']],
+    [true, []],
+  ])(
+    'pages every hour if it is down for nine minutes in ten; acknowledged: %s',
+    (isAcknowledged, updates) => {
+      const simulation = startFlapping()
+      simulation.context = { isAcknowledged: () => isAcknowledged }
+      expect(listUpdates(repeat(simulation, 16, 9 * MINUTE, MINUTE))).toEqual(updates)
+    },
+  )
+
+  test('pages for a lasting return once its silence has ended', async () => {
+    const simulation = startFlapping()
+    simulation.settings = await withSilence('hostname: leaf01', 20 * MINUTE)
+    expect(listUpdates(simulation.raise(down).run(15 * MINUTE))).toEqual([])
+    expect(listUpdates(simulation.run(15 * MINUTE))).toHaveLength(1)
+  })
+
+  test('resolves if release 0.5.0 would have held it for days', () => {
+    const simulation = startFlapping().run(5)
+    const state = simulation.tracker.getState()
+    const held = { longestPauseMs: 86_400_000, lastingMs: 6_000_000, holdMs: 172_800_000, returns: 9 }
+    const alert = state.alerts.get('3')
+    state.alerts.set('3', { ...alert, recurrence: { ...alert.recurrence, ...held } })
+    simulation.now += 3_600_000
+    simulation.tracker = new AlertTracker(state, simulation.now)
+    expect(simulation.run(1).outline.at(-1)).toBe('resolved 3')
+    expect(simulation.raise(down).run(5).alerts.at(-1).recurrence.returns).toBe(0)
+  })
+})
+
+describe('the reasons in a row', () => {
+  const down = link('leaf01', 'swp51', 'spine01')
+  const both = (code, name) => ['chat', 'pager'].map((channel) => ({ code, channel, ...(name && { name }) }))
+  const planned = { findSuspect: () => ({ hostname: 'leaf07', isProven: true }) }
+
+  test.each([
+    ['none', parseSettings(), down, undefined],
+    ['a silence', withSilence('hostname: spine01'), down, [{ code: 'silenced', name: 's' }]],
+    [
+      'planned work',
+      withSilence('hostname: leaf07'),
+      down,
+      [{ code: 'planned-work', name: 'leaf07' }],
+      planned,
+    ],
+    ['an acknowledgment', parseSettings(), down, [{ code: 'acknowledged' }], { isAcknowledged: () => true }],
+    ['an event', parseSettings(), { ...down, isSentAsEvent: true }, [{ code: 'sent-as-event' }]],
+    ['no channel', { ...DEFAULT_SETTINGS, integrations: [] }, down, [{ code: 'no-channel' }]],
+    ['a filter that drops', withFilters('output: [None]'), down, both('dropped', 'f0')],
+    ['no filter', withFilters('rule: {hostname: exit01}, output: [chat]'), down, both('no-filter')],
+    [
+      'an earlier filter',
+      withFilters('output: [chat]', 'output: [pager]'),
+      down,
+      [{ code: 'other-output', channel: 'pager', name: 'f0' }],
+    ],
+    [
+      'a low severity',
+      parseSettings(),
+      disk('leaf01', { severity: 'WARNING' }),
+      [{ code: 'below-severity', channel: 'pager', name: 'ERROR' }],
+    ],
+    [
+      'the channels of a rule',
+      parseSettings(),
+      disk('leaf01', { channels: ['chat'] }),
+      [{ code: 'other-channels', channel: 'pager', name: 'disk' }],
+    ],
+  ])('name %s, and are written once', async (_, settings, fault, unsent, context = {}) => {
+    const simulation = Object.assign(new Simulation(), { settings: await settings, context })
+    const { writes } = simulation.raise(fault).run(20)
+    expect(simulation.run(60).writes).toBe(writes)
+    expect(simulation.clear().run(11).alerts[0].state).toBe('resolved')
+    expect(simulation.alerts[0].unsent).toEqual(unsent)
+  })
+
+  test('go once they no longer apply', async () => {
+    const simulation = new Simulation().raise(down)
+    simulation.settings = await withSilence('hostname: leaf01', 30)
+    expect(simulation.run(40).alerts[0]).not.toHaveProperty('unsent')
   })
 })

@@ -50,7 +50,7 @@ test('an overload pages once per severity, and each subject recovers once', () =
     '50 ERROR server a',
     '60 CRITICAL writes',
     '630 INFO writes',
-    '640 INFO server a',
+    '940 INFO server a',
   ])
 })
 
@@ -76,8 +76,13 @@ test('sends the failure of a second server and a full disk immediately', () => {
   expect(sent.slice(0, 3)).toEqual(['0 ERROR server a', '10 ERROR server b', '20 ERROR disk a'])
 })
 
-test('a slow flap pages three times', () => {
+test('a brief failure after ten stable minutes pages each time', () => {
   const sent = listSent(Array.from({ length: 8 }, (_, i) => ['server a', 'ERROR', i * 900, i * 900 + 20]))
+  expect(sent.map((line) => line.split(' ')[1])).toEqual(Array(8).fill(['ERROR', 'INFO']).flat())
+})
+
+test('a flap of every eight minutes pages three times', () => {
+  const sent = listSent(Array.from({ length: 8 }, (_, i) => ['server a', 'ERROR', i * 480, i * 480 + 20]))
   expect(sent.map((line) => line.split(' ')[1])).toEqual(['ERROR', 'INFO', 'ERROR', 'INFO', 'ERROR', 'INFO'])
 })
 

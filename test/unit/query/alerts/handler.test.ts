@@ -155,13 +155,13 @@ it('shows one row per failed object, within a terminal, and every condition in J
 })
 
 it.each([
-  [NOW - MINUTE, ', absent now', 'absent for 1m:0s; unless it returns, the alert resolves in 9m:30s'],
+  [NOW - MINUTE, ', absent now', 'absent for 1m:0s; unless it returns, the alert resolves in 9m:0s'],
   [undefined, '', 'absent for 1m:0s, but some of its effects remain'],
 ])('says why a flapping alert is still open (%#)', async (clearedAt, mark, text) => {
   const store = createStore([
     createAlert('1', NOW - HOUR, {
       clearedAt: NOW - MINUTE,
-      recurrence: { objects: [], returns: 3, longestPauseMs: 5 * MINUTE },
+      recurrence: { objects: [], returns: 3 },
       notification: { silenced: true, update: 'now affects server01' },
       conditions: [createCondition(NOW - HOUR, { clearedAt })],
     }),
