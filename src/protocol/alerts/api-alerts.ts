@@ -3,6 +3,7 @@ import type { AlertCondition, BgpSessionName, ExamplePath } from './condition.ts
 import type { AlertLoss } from './headline.ts'
 import type { InEffectCounts } from './in-effect.ts'
 import type { Severity } from './notifications.ts'
+import type { UnsentCode } from './unsent-reasons.ts'
 import type { toWaitsJson } from './waits.ts'
 
 export interface ApiNote {
@@ -35,6 +36,20 @@ export interface ApiLoss extends Pick<LostTraffic, 'from' | 'to'> {
   readonly protocol: string | null
   readonly measured: boolean
   readonly partial: boolean
+}
+
+/** What became of a page that was routed to a channel. */
+export const DELIVERY_STATUSES = ['sent', 'refused', 'queued', 'unknown'] as const
+
+export interface ApiDelivery {
+  /** Null for a reason that applies to all channels. */
+  readonly channel: string | null
+  readonly status: (typeof DELIVERY_STATUSES)[number] | UnsentCode
+  /** The filter that selected the channel, or what the reason refers to. */
+  readonly name: string | null
+  /** When the receiver answered, or else when the page was queued. */
+  readonly time: number | null
+  readonly text: string
 }
 
 export interface ApiAlert {
@@ -73,6 +88,8 @@ export interface ApiAlert {
   /** When it resolves, unless the fault returns. */
   readonly resolvesAt: number | null
   readonly update: string | null
+  /** Null unless the query names the alert. Absent up to release 0.5.0. */
+  readonly deliveries?: readonly ApiDelivery[] | null
   /** The most significant first. */
   readonly conditions: readonly ApiCondition[]
   readonly omittedConditions: number

@@ -88,6 +88,9 @@ export interface AlertDetails {
 /** The name of the filter that selected each receiver, by receiver name. */
 export type AlertRoutes = Readonly<Record<string, string>>
 
+/** Queries read this many of the latest delivery records. */
+export const MAX_LISTED_DELIVERIES = 1000
+
 /** The outcome of delivering one event to one receiver. */
 export interface DeliveryRecord {
   /** In epoch milliseconds, by the clock of the sending server. */

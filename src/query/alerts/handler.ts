@@ -32,8 +32,9 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { listDeliveries } from './deliveries.ts'
 import { countInEffect } from './in-effect.ts'
-import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson } from './json.ts'
+import { ALERTS_SCHEMA, toAlertJson, toEvaluationJson, toSingleAlertJson } from './json.ts'
 import { renderAlertList, renderSingleAlert } from './text.ts'
 import { buildAlertingWarnings } from './warnings.ts'
 
@@ -71,10 +72,14 @@ export const alertsHandler = defineQuery(
     if (id !== undefined && !loaded.alerts.some((alert) => alert.id === id))
       warnings.push(queryWarnings.create('unknown-alert', { id: toPrintable(id).slice(0, 20) }))
     else if (alerts.length === 0) warnings.push(...(await explainEmptyList(loaded, params)))
+    // Every open console polls the list, which therefore does not read the delivery records.
+    const single = id === undefined ? undefined : alerts[0]
+    const deliveries = single && listDeliveries(single, live && (await store.notifications()))
     if (args.json === true) {
       const { areProbesOff, isFlowLearningOff } = loaded.freshness?.health ?? {}
+      const listJson = () => (deliveries ? [toSingleAlertJson(single, deliveries)] : alerts.map(toAlertJson))
       const content = {
-        ...(args.count === true ? { count: alerts.length } : { alerts: alerts.map(toAlertJson) }),
+        ...(args.count === true ? { count: alerts.length } : { alerts: listJson() }),
         evaluation: live?.status ? toEvaluationJson(live.status, at) : null,
         inEffect: live ? await countInEffect(loaded.alerts, sources, at) : null,
         probesOn: areProbesOff === undefined || !live ? null : !areProbesOff,
@@ -84,8 +89,9 @@ export const alertsHandler = defineQuery(
     }
     if (args.count === true) return { text: `Count of matching alerts records: ${alerts.length}\n`, warnings }
     if (alerts.length === 0) return { text: formatEmptyList(loaded, warnings.length > 0, at), warnings }
-    const blocks =
-      id === undefined ? renderAlertList(alerts, at) : renderSingleAlert(alerts[0]!, at, live !== undefined)
+    const blocks = deliveries
+      ? renderSingleAlert(single, deliveries, at, live !== undefined)
+      : renderAlertList(alerts, at)
     return { blocks, warnings }
   },
 )

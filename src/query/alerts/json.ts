@@ -7,12 +7,13 @@ import {
   toAcknowledgmentJson,
 } from '../../protocol/alerts/alert.ts'
 import type { LostTraffic } from '../../protocol/alerts/alert-losses.ts'
-import type { ApiLoss } from '../../protocol/alerts/api-alerts.ts'
+import { type ApiLoss, DELIVERY_STATUSES } from '../../protocol/alerts/api-alerts.ts'
 import { CONDITION_SOURCES } from '../../protocol/alerts/condition.ts'
 import { findBgpSession } from '../../protocol/alerts/earlier-rows.ts'
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
 import { isFlapping, predictResolution } from '../../protocol/alerts/resolution-wait.ts'
 import { STALE_MS } from '../../protocol/alerts/timing.ts'
+import { UNSENT_CODES } from '../../protocol/alerts/unsent-reasons.ts'
 import { toWaitsJson, WAIT_REASONS } from '../../protocol/alerts/waits.ts'
 import {
   booleanSchema,
@@ -29,6 +30,7 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, withFormat } from '../core/result-columns.ts'
+import type { Delivery } from './deliveries.ts'
 
 export const acknowledgmentSchema = orNull(
   createObjectSchema({ user: stringSchema, time: timestampSchema, comment: nullableStringSchema }),
@@ -43,6 +45,17 @@ const lossSchema = createObjectSchema({
   protocol: { ...nullableStringSchema, description: 'set if only some ports of this protocol are lost' },
   measured: { ...booleanSchema, description: 'true if probes or counters show the loss' },
   partial: { ...booleanSchema, description: 'true if some packets arrive' },
+})
+
+const deliverySchema = createObjectSchema({
+  channel: { ...nullableStringSchema, description: 'null for a reason that applies to all channels' },
+  status: createEnumSchema(...DELIVERY_STATUSES, ...UNSENT_CODES),
+  name: {
+    ...nullableStringSchema,
+    description: 'the filter, silence, node, user, rule or severity behind it',
+  },
+  time: orNull(timestampSchema),
+  text: stringSchema,
 })
 
 export const ALERTS_SCHEMA: ResultSchema = {
@@ -104,6 +117,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
     clearedAt: orNull(timestampSchema),
     resolvesAt: orNull(timestampSchema),
     update: { ...nullableStringSchema, description: 'what had become worse at the latest notification' },
+    deliveries: {
+      ...withFormat(orNull(createArraySchema(deliverySchema)), 'count'),
+      description: 'where it was sent, and why not to the other channels; null without `alert-id`',
+    },
     losses: {
       ...withFormat(createArraySchema(lossSchema), 'count'),
       description: 'who cannot reach whom: each of `from` and each of `to`, in at least one direction',
@@ -226,6 +243,7 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     clearedAt: toSeconds(alert.clearedAt),
     resolvesAt: toSeconds(predictResolution(alert)),
     update: alert.notification?.update ?? null,
+    deliveries: null,
     losses: losses.map(toLossJson),
     flows: alert.flows ?? [],
     conditions: alert.conditions.map((condition) => ({
@@ -248,6 +266,14 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     omittedConditions: alert.omitted ?? 0,
   }
 }
+
+export const toSingleAlertJson = (
+  alert: Alert,
+  deliveries: readonly Delivery[],
+): Record<string, unknown> => ({
+  ...toAlertJson(alert),
+  deliveries: deliveries.map((one) => ({ ...one, time: toSeconds(one.time ?? undefined) })),
+})
 
 export function toEvaluationJson(status: AlertingStatus, now: number): object {
   const { time, problems, checks, pendingChecks = [] } = status

@@ -11,6 +11,7 @@ import { checkNames } from '../../protocol/query/check-specs.ts'
 import type { Block } from '../core/blocks.ts'
 import { toRecordsBlock } from '../core/handler.ts'
 import { toHeaders } from '../core/result-columns.ts'
+import type { Delivery } from './deliveries.ts'
 import { ALERTS_SCHEMA } from './json.ts'
 
 const LABEL_CHARS = 15
@@ -59,7 +60,12 @@ export function renderAlertList(alerts: readonly Alert[], at: number): Block[] {
 }
 
 /** @param isLive false for an earlier time, at which the alert cannot be acknowledged */
-export function renderSingleAlert(alert: Alert, at: number, isLive: boolean): Block[] {
+export function renderSingleAlert(
+  alert: Alert,
+  deliveries: readonly Delivery[],
+  at: number,
+  isLive: boolean,
+): Block[] {
   const { cause, acknowledgment, recurrence } = alert
   const { rows, omitted } = foldConditions(alert)
   const details = alert.conditions.length - rows.length
@@ -85,6 +91,11 @@ export function renderSingleAlert(alert: Alert, at: number, isLive: boolean): Bl
   const lines = Object.entries(fields).flatMap(([label, value]) =>
     value === undefined ? [] : `${`${label}:`.padEnd(LABEL_CHARS)} ${value}`,
   )
+  for (const [index, { channel, text, time }] of deliveries.entries()) {
+    const label = index === 0 ? 'Delivery:' : ''
+    const outcome = time === null ? text : `${text} at ${formatTime(time)}`
+    lines.push(`${label.padEnd(LABEL_CHARS)} ${channel === null ? outcome : `${channel}: ${outcome}`}`)
+  }
   // A resolved alert has no active condition, whether or not each has a time.
   const openStatus = alert.isAccepted ? 'accepted' : alert.state === 'resolved' ? 'cleared' : 'active'
   const toRow = ({ clearedAt, severity, source, name, since, message }: StoredCondition) => [

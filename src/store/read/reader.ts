@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatAgentFingerprint } from '../../base/text/net/fingerprint.ts'
 import { isDefaultHostname } from '../../base/text/net/hostname.ts'
-import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
+import { type DeliveryRecord, MAX_LISTED_DELIVERIES } from '../../protocol/alerts/notifications.ts'
 import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../protocol/checks/baseline.ts'
 import { parseEntryTime } from '../../protocol/core/entry-id.ts'
@@ -46,7 +46,6 @@ import { readValidationResults } from './validations.ts'
 
 /** Assumed until an agent has reported its heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
-const MAX_NOTIFICATIONS = 1000
 
 /**
  * Reads the current state from the local Redis, for netqd. A reader serves one query and keeps its first
@@ -179,7 +178,7 @@ export class LocalStoreReader implements StoreReader {
 
   async notifications(): Promise<DeliveryRecord[]> {
     const { redis, keys } = await this.getHandle()
-    const entries = await redis.xrevrange(keys.notifications, '+', '-', 'COUNT', MAX_NOTIFICATIONS)
+    const entries = await redis.xrevrange(keys.notifications, '+', '-', 'COUNT', MAX_LISTED_DELIVERIES)
     return entries.map(([, [, text]]) => JSON.parse(text!) as DeliveryRecord)
   }
 

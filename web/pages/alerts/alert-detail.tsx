@@ -24,6 +24,7 @@ import { buildUrl, useLocation } from '../../lib/router.ts'
 import { AcceptButton } from './accept.tsx'
 import { AcknowledgeForm } from './acknowledge.tsx'
 import { findConditionCheck, formatFiringTime, getOnsetRange, listAlertLinks } from './alert-links.ts'
+import { Deliveries } from './deliveries.tsx'
 import { useAlerts } from './use-alerts.tsx'
 
 const ID_PATTERN = /^\d{1,15}$/
@@ -68,6 +69,7 @@ export function AlertDetail({ id }: { readonly id: string }) {
       <WarningBanner messages={warnings} />
       {!alert && (archive.loading || (!poll.data && !poll.error)) && <LoadingIndicator />}
       {alert && <AlertBody alert={alert} around={isOpen(alert) && listed ? around : getLinkTime(alert)} />}
+      {alert && <Deliveries id={alert.id} around={listed ? around : formatFiringTime(alert)} />}
     </>
   )
 }
