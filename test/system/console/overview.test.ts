@@ -53,7 +53,7 @@ beforeAll(async () => {
   for (let id = 2; id < 58; id++) recordAlert(id, CUT_AT)
   recordAlert(58, CUT_AT, {
     clearedAt: NOW - 60 * SECOND,
-    recurrence: { objects: [], returns: 4, longestPauseMs: HOUR },
+    recurrence: { objects: [], returns: 4 },
   })
   recordAlert(59, CUT_AT)
   recordAlert(60, CUT_AT, {
@@ -131,6 +131,7 @@ it('folds related conditions, asks before accepting, and lists past alerts on th
   const rows = page.getByRole('list', { name: 'Conditions' }).getByRole('listitem')
   await expect.poll(() => rows.count()).toBe(1)
   await page.getByText('flapping, returned 4 times').waitFor()
+  await page.getByRole('region', { name: 'Delivery' }).waitFor()
   await page.getByRole('button', { name: 'Show 1 related' }).click()
   await rows.getByText('The far end is down').waitFor()
   const posted = page.waitForRequest('**/console/action')
