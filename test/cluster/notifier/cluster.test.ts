@@ -90,13 +90,13 @@ const waitForEvent = (what: string, pattern: RegExp) =>
  * Checks that the write outage and its recovery, which bypass the log, each appear once in `show
  * notifications`.
  */
-async function expectOutageRecordedOnce(names: readonly string[]): Promise<void> {
+async function expectOutageRecordedOnce(names: readonly string[], recoveryTo: string): Promise<void> {
   for (const name of names) {
     await until(`the outage and its recovery are recorded once on ${name}`, async () => {
       const { out } = await cluster.netq(name, 'show', 'notifications')
-      const of = (message: RegExp) =>
-        out.split('\n').filter((line) => / hook +default +sent /.test(line) && message.test(line)).length
-      const counts = [of(/CLUSTER: writes have stopped/), of(/CLUSTER: writes are taken again/)]
+      const count = (to: string, message: string) =>
+        out.match(new RegExp(` ${to} +default +sent .*CLUSTER: ${message}`, 'g'))?.length
+      const counts = [count('hook', 'writes have stopped'), count(recoveryTo, 'writes are taken again')]
       if (counts.join() !== '1,1') throw new Error(out)
       return true
     })
@@ -323,17 +323,19 @@ describe('notifier in a cluster', () => {
     ])
   })
 
-  test('reports a write outage and its recovery once from the master', async () => {
+  test('reports a write outage and its recovery once from the master', { timeout: 240_000 }, async () => {
     await startCluster()
     await addWebhook('ts01')
     await waitForBaseline(cluster.addresses)
     await cluster.getServer('ts02').kill()
     await cluster.getServer('ts03').kill()
     await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped/)
+    // After a shorter outage, the recovery waits for 5 minutes.
+    await delay(60_000)
     await cluster.getServer('ts02').start()
     await waitForEvent('the recovery is reported', /^CLUSTER: writes are taken again/)
     expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toHaveLength(1)
-    await expectOutageRecordedOnce(['ts01', 'ts02'])
+    await expectOutageRecordedOnce(['ts01', 'ts02'], 'hook')
     await waitForEvent(
       'the lost server is reported',
       /^CLUSTER: replica \S+: status changed from ok to unreachable/,
@@ -370,7 +372,7 @@ describe('notifier in a cluster', () => {
     } finally {
       for (const pid of hung) process.kill(pid, 'SIGCONT')
     }
-    await waitForEvent('the recovery is reported', /^CLUSTER: writes are taken again/)
-    await expectOutageRecordedOnce(['ts01', 'ts02', 'ts03'])
+    // Only the log gets the recovery of a brief outage at once.
+    await expectOutageRecordedOnce(['ts01', 'ts02', 'ts03'], 'syslog')
   })
 })

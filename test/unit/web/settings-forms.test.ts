@@ -186,7 +186,7 @@ it('words each row as a sentence', () => {
 describe('the setup', () => {
   const fresh = { status: 'Fresh' }
   const done = {
-    configuration: { channels: [{ name: 'chat' }], settings: { probes: 'on', 'flow-learning': 'On' } },
+    configuration: { channels: [{ name: 'chat' }], settings: { probes: 'on', 'flow-learning': 'on' } },
     agents: [fresh, fresh, fresh, fresh],
     cluster: { formed: true, state: 'in order', servers: [{}, {}, {}] },
   }
