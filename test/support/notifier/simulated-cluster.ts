@@ -63,7 +63,11 @@ export async function simulateCluster(network) {
     async suppress(name, pattern, forMs) {
       const selector = { kind: 'pattern', ...pattern }
       const args = { selector: JSON.stringify(selector) }
-      const { body } = await executeSuppressionMatch({ args }, server.createSources({ question: '' }), store.now)
+      const { body } = await executeSuppressionMatch(
+        { args },
+        server.createSources({ question: '' }),
+        store.now,
+      )
       const extent = forMs ? { until: store.now + forMs } : JSON.parse(body)
       const record = { name, created: store.now, by: 'noc on 10.0.0.1', selector, ...extent }
       alertStore.acceptances.push(record)

@@ -13,10 +13,13 @@ async function start() {
     ...cluster,
     store: server.alertStore,
     keep(...texts: string[]) {
-      const faults = texts.map((text) => text.split(' ')).map(([kind, node, other]) => ({ kind, node, other }))
+      const faults = texts
+        .map((text) => text.split(' '))
+        .map(([kind, node, other]) => ({ kind, node, other }))
       return cluster.change(new FakeFabric(faults).toNetwork(), 45)
     },
-    listOpen: () => [...server.alertStore.saved.state.alerts.values()].filter(({ state }) => state === 'firing'),
+    listOpen: () =>
+      [...server.alertStore.saved.state.alerts.values()].filter(({ state }) => state === 'firing'),
     check: async (name: string) => (await server.ask('check', name)).verdict,
     /** Another server's netqd and notifier know only what is stored. */
     async failOver() {
@@ -108,7 +111,10 @@ describe('an accepted alert', () => {
     store.acceptances.push({ ...buildAlertAcceptance(alert.id, alert), comment: 'retired' })
     await server.wait(15_000)
     expect([listOpen(), await check('bgp')]).toEqual([[], 'passed'])
-    expect(store.saved.state.alerts.get(alert.id).acceptance).toMatchObject({ user: 'noc', comment: 'retired' })
+    expect(store.saved.state.alerts.get(alert.id).acceptance).toMatchObject({
+      user: 'noc',
+      comment: 'retired',
+    })
     end(store)
     expect(await check('bgp')).toBe('failed')
     await server.wait(30_000)

@@ -36,9 +36,7 @@ afterAll(() => store.stop())
 
 const clear = () =>
   store.handle.redis.del(
-    ['acceptances', 'validations', 'intent', 'checks', 'labels'].map((key) =>
-      store.handle.keys.control(key),
-    ),
+    ['acceptances', 'validations', 'intent', 'checks', 'labels'].map((key) => store.handle.keys.control(key)),
   )
 const readStored = () => readStoredConfiguration(store.handle)
 const exportNow = async () => exportDocument(await readStored())

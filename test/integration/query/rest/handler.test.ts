@@ -15,6 +15,7 @@ import { TOKEN_SCOPES } from '../../../../src/settings/api-tokens/scopes.ts'
 import { getFieldType, type Table } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
+import { buildAlertAcceptance } from '../../../support/acceptances.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { DATABASE, putSocket, WEB } from '../../../support/query/flows.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
@@ -120,6 +121,8 @@ history.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
   what: 'leaf01 swp51: not established',
 })
 
+const ACCEPTANCES = [buildAlertAcceptance('7')]
+
 /** If set, replaces the real query execution. */
 let override: ((request: QueryRequest) => Promise<HttpReply>) | undefined
 let received: QueryRequest[] = []
@@ -129,7 +132,7 @@ const deps: ConstructorParameters<typeof TestQueryServer>[0] = {
   async show(request) {
     received.push(request)
     if (override) return override(request)
-    const { body } = await show(request, selectReader(request.question), NOW, history.history)
+    const { body } = await show(request, selectReader(request.question), NOW, history.history, ACCEPTANCES)
     return { status: 200, type: 'application/json', body }
   },
   token: async (text) =>
@@ -173,6 +176,7 @@ describe('each REST endpoint returns the `json` output of its command', () => {
       selectReader(question),
       NOW,
       history.history,
+      ACCEPTANCES,
     )
     expect(JSON.parse(body)).toEqual(JSON.parse(cliResult.body))
     // CLI output is indented for people. REST output is compact.

@@ -31,7 +31,8 @@ beforeEach(async () => {
 const setSession = (peerName: string, state: string) =>
   agent.put('bgp', `default ${peerName}`, { vrf: 'default', peerName, asn: 1, peerAsn: 2, state })
 const run = async (line: string) => JSON.parse((await store.netq(`${line} json`)).out)
-const listFailed = async () => (await run('check bgp include 0')).failedNodes.map(({ peerName }) => peerName).sort()
+const listFailed = async () =>
+  (await run('check bgp include 0')).failedNodes.map(({ peerName }) => peerName).sort()
 const apply = async (text: string) => (await api.post('/v1/configuration/apply', { text, json: true })).json()
 const put = (records) =>
   store.handle.redis.hset(hash, Object.fromEntries(records.map((one) => [one.name, JSON.stringify(one)])))
@@ -51,7 +52,10 @@ test('a suppression without an end covers what fails when it is made, and can be
     { name: 'known', kind: 'suppression', what: 'check bgp', findings: 1, until: null },
   ])
   expect((await run('show suppression')).suppressions).toMatchObject([{ name: 'known', check: 'bgp' }])
-  expect(await listSettingNames(store.deps)).toMatchObject({ acceptances: ['known'], suppressions: ['known'] })
+  expect(await listSettingNames(store.deps)).toMatchObject({
+    acceptances: ['known'],
+    suppressions: ['known'],
+  })
   expect((await store.netq('add suppression known check bgp')).err).toContain('already exists')
   expect(await store.netq('unaccept known')).toMatchObject({ status: 0 })
   expect(await listFailed()).toEqual(['swp51', 'swp52'])
@@ -83,7 +87,9 @@ test('neither a file nor del suppression touches the acceptance of an alert', as
   await put([buildAlertAcceptance('7')])
   const body = { text: 'suppressions: {}', prune: true, json: true }
   expect((await api.post('/v1/configuration/apply', body)).json().changes).toEqual([])
-  expect((await apply('suppressions: {alert-7: {check: bgp}}')).detail).toContain('an acceptance has this name')
+  expect((await apply('suppressions: {alert-7: {check: bgp}}')).detail).toContain(
+    'an acceptance has this name',
+  )
   expect((await store.netq('del suppression alert-7')).status).toBe(1)
   expect(await store.handle.redis.hkeys(hash)).toEqual(['alert-7'])
 })
@@ -92,7 +98,11 @@ test('a suppression that has ended frees its name and its place', async () => {
   const live = Array.from({ length: MAX_SUPPRESSIONS - 2 }, (_, i) =>
     buildSuppression(`s${i}`, { until: 2e12 }),
   )
-  await put([...live, buildSuppression('expired', { until: 8 }), buildSuppression('cleared', { findings: [] })])
+  await put([
+    ...live,
+    buildSuppression('expired', { until: 8 }),
+    buildSuppression('cleared', { findings: [] }),
+  ])
   const add = (name: string) => store.netq(`add suppression ${name} check bgp for 1h`)
   for (const name of ['cleared', 'new']) expect(await add(name)).toMatchObject({ status: 0 })
   expect((await add('more')).err).toContain(`The limit of ${MAX_SUPPRESSIONS} suppressions`)
