@@ -190,6 +190,7 @@ export class SimulatedServer implements ScoredServer {
         store,
         history,
         acceptances: async () => alertStore.acceptances,
+        acceptanceUses: none,
         intent: async () => this.intent,
         customChecks: none,
         devices: none,
