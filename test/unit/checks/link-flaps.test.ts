@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
-import { readLimit } from '../../support/limits.ts'
+import { MAX_BOUNCE_PAUSE_MS } from '../../../src/protocol/alerts/resolution-wait.ts'
 import { agent, FakeReader, NOW, SECOND, show, stored } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
@@ -78,7 +78,7 @@ it.each([
   [-SECOND, 1],
   [0, 0],
 ])('evaluates three brief losses whose pauses are %i ms off the limit', async (offsetMs, status) => {
-  const pause = (readLimit('MAX_BOUNCE_PAUSE_MS') + offsetMs) / MINUTE
+  const pause = (MAX_BOUNCE_PAUSE_MS + offsetMs) / MINUTE
   const history = createHistory(NOW - 120 * MINUTE, times([1 + 2 * pause, 1 + pause, 1]))
   const { exit } = await checkFlaps(history)
   history.close()
