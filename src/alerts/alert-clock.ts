@@ -26,7 +26,9 @@ type NumberKey<T> =
  * What each number in the stored alerts and outages is. A `time` is in epoch milliseconds, and follows the
  * clock. The type checker requires an entry for every such property.
  */
-const NUMBER_KINDS: Readonly<Record<NumberKey<AlertCheckpoint>, 'time' | 'duration' | 'other'>> = {
+const NUMBER_KINDS: Readonly<
+  Record<NumberKey<Omit<AlertCheckpoint, 'verdicts'>>, 'time' | 'duration' | 'other'>
+> = {
   clearedAt: 'time',
   removedAt: 'time',
   detectedAt: 'time',
