@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
@@ -19,7 +20,13 @@ import { waitForReplicaAck } from '../../store/client/replication.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { fetchClusterSize, type MasterWriteDeps, replyWithCommandResults } from '../core/forward-to-master.ts'
+import {
+  fetchClusterSize,
+  type MasterForwardDeps,
+  type MasterWriteDeps,
+  replyWithCommandResults,
+} from '../core/forward-to-master.ts'
+import { addAcceptance, deleteAcceptance } from '../settings/acceptances/edits.ts'
 
 /** An edit is stale if the notifier has saved one of its own in the meantime. */
 const MAX_ATTEMPTS = 5
@@ -34,10 +41,14 @@ interface BaselineEditorDeps extends MasterWriteDeps {
 
 export type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'self' | 'peers'>
 
+interface LossRouteDeps extends BaselineEditorDeps, MasterForwardDeps {
+  resolvePerson(request: IncomingMessage): string
+}
+
 /** Registers the routes of `netq accept loss` and `netq learn baseline`. */
-export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRouteDeps): void {
-  serveRoute(server, acceptLossRoute, async ({ input: { id }, body }, reply) => {
-    const { accepted, acceptedCount: count } = await editBaseline(deps, { accept: id })
+export function registerBaselineRoutes(server: FastifyInstance, deps: LossRouteDeps): void {
+  serveRoute(server, acceptLossRoute, async ({ raw, input: { id }, body }, reply) => {
+    const { accepted, acceptedCount: count } = await acceptLoss(deps, id, deps.resolvePerson(raw))
     if (count === 0 && id !== 'all') throw new ApiError(apiErrors.create('no-loss', { id }))
     if (count === 0) return replyWithCommandResults(reply, body, commandResults.create('no-losses'))
     const losses = accepted.map((loss) => commandResults.create('loss-accepted', loss))
@@ -48,6 +59,23 @@ export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRo
     const { destinations } = await editBaseline(deps, { learn: true })
     return replyWithCommandResults(reply, body, commandResults.create('baseline-learned', { destinations }))
   })
+}
+
+/** The record comes first, so that whatever leaves the baseline can be put back. */
+async function acceptLoss(deps: LossRouteDeps, id: string, user: string) {
+  const { name } = await addAcceptance(deps, {
+    name: `loss-${id}`,
+    created: Date.now(),
+    by: `${user} on ${deps.self}`,
+    selector: { kind: 'loss', id },
+  })
+  const outcome = await editBaseline(deps, { accept: id, name }).catch(async (error: unknown) => {
+    // After any other error, the edit may have been saved.
+    if (error instanceof ApiError) await deleteAcceptance(deps, name)
+    throw error
+  })
+  if (outcome.acceptedCount === 0) await deleteAcceptance(deps, name)
+  return outcome
 }
 
 /**

@@ -168,11 +168,12 @@ function registerSettingsRoutes(
   registerChangeGateRoutes(api, {
     ...settingsDeps,
     paths,
+    log,
     audit,
     resolvePerson,
     windows: notifier.changeWindows,
   })
-  registerBaselineRoutes(api, { ...settingsDeps, paths, log })
+  registerBaselineRoutes(api, { ...settingsDeps, paths, log, resolvePerson })
   return { tokenUse, customChecks }
 }
 

@@ -3,7 +3,6 @@
  * has both an edit and the way back, and a backup has the two as they were at one time.
  */
 
-import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { type BaselineRows, UNDO_KEY_PREFIX } from '../../protocol/checks/baseline.ts'
 import type { BaselineSource, DestinationKey } from './baseline-keys.ts'
@@ -11,7 +10,8 @@ import { type Expectation, type Expectations, formatRows, parseJson, parseRow } 
 import { SetAlgebra } from './set-algebra.ts'
 
 /** The oldest entries give way. Redis accepts a row of 4 MiB. */
-export const UNDO_LIMITS = { entries: 2000, chars: 3 * 2 ** 20 }
+const MAX_UNDO_CHARS = 3_000_000
+const MAX_UNDO_ENTRIES = 2000
 const NO_EXPECTATIONS: Expectations = new Map()
 const NO_SOURCES: ReadonlySet<BaselineSource> = new Set()
 
@@ -99,9 +99,9 @@ export class UndoLog {
 
   /** An entry that does not fit leaves a mark, so that undoing it does not claim to have restored it. */
   toRows(): Map<string, string> {
-    const newest = [...this.entries].sort(([, a], [, b]) => b.order - a.order).slice(0, UNDO_LIMITS.entries)
+    const newest = [...this.entries].sort(([, a], [, b]) => b.order - a.order).slice(0, MAX_UNDO_ENTRIES)
     const rows = new Map<string, string>()
-    let freeChars = UNDO_LIMITS.chars
+    let freeChars = MAX_UNDO_CHARS
     for (const [name, entry] of newest) {
       const whole = formatEntry(entry)
       const text = whole.length <= freeChars ? whole : formatEntry(toIncomplete(entry.order))
@@ -140,18 +140,14 @@ const select = (expectations: Expectations, isWanted: (key: DestinationKey) => b
 const isSameExpectations = (a: Expectations, b: Expectations) =>
   [...a.keys(), ...b.keys()].every((key) => isSame(a.get(key), b.get(key)))
 
-/** A destination without sources is not stored. */
+/** An acceptance changes only sources, and a destination without any is not stored. */
 function isSame(a: Expectation | undefined, b: Expectation | undefined): boolean {
-  if (a === b) return true
-  if (!a?.sources.size || !b?.sources.size) return !a?.sources.size && !b?.sources.size
-  const hasSameSources = a.sources.size === b.sources.size && a.sources.isSubsetOf(b.sources)
-  return hasSameSources && isDeepStrictEqual(toDetails(a), toDetails(b))
+  const first = a?.sources ?? NO_SOURCES
+  const second = b?.sources ?? NO_SOURCES
+  return first === second || (first.size === second.size && first.isSubsetOf(second))
 }
 
-/** Returns the fields besides the sources as they are stored, which is without the undefined ones. */
-const toDetails = ({ sources: _, ...details }: Expectation): object => JSON.parse(JSON.stringify(details))
-
-/** Merges three ways, and returns only the destinations that this changes. */
+/** Adds the removed sources and removes the added ones. Returns only the destinations that this changes. */
 function listReverted({ before, after }: UndoEntry, current: Expectations): Expectations {
   const sets = new SetAlgebra()
   const reverted = new Map<DestinationKey, Expectation>()
@@ -164,23 +160,8 @@ function listReverted({ before, after }: UndoEntry, current: Expectations): Expe
     const removed = sets.apply('difference', oldSources, editedSources)
     const added = sets.apply('difference', editedSources, oldSources)
     const sources = sets.apply('union', sets.apply('difference', now?.sources ?? NO_SOURCES, added), removed)
-    const details =
-      old && edited && now
-        ? revertField(toDetails(old), toDetails(edited), toDetails(now))
-        : (now ?? old ?? edited)
-    const next = { ...(details as Expectation), sources }
+    const next = { ...(now ?? old ?? edited)!, sources }
     if (!isSame(now, next)) reverted.set(key, next)
   }
   return reverted
-}
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
-/** Takes back a value that the acceptance has set, such as a mark on a host, unless it has changed again. */
-function revertField(old: unknown, edited: unknown, now: unknown): unknown {
-  if (isDeepStrictEqual(edited, now)) return old
-  if (!isRecord(old) || !isRecord(edited) || !isRecord(now)) return now
-  const fields = Object.keys({ ...old, ...now })
-  return Object.fromEntries(fields.map((name) => [name, revertField(old[name], edited[name], now[name])]))
 }

@@ -20,6 +20,7 @@ const LOSS = { id: '3fa9c1', hostname: 'leaf01', reason: 'No route to 10.1.0.0/2
 
 const getKey = () => buildStoreKeys(store.secrets.prefix).baseline
 const readRevision = () => store.admin.hget(getKey(), 'revision')
+const getAcceptancesKey = () => buildStoreKeys(store.secrets.prefix).control('acceptances')
 const toReply = (basedOn: string, accepted = [LOSS]): BaselineEditReply => ({
   edit: { basedOn, rows: [['revision', '{"n":2}']] },
   accepted,
@@ -48,8 +49,10 @@ beforeAll(async () => {
     self: report.ip,
     paths,
     log: { info: () => {} },
-    controller: { report: async () => report, pollPeers: async () => new Map() },
-    local: { redisWithLongTimeout: async () => admin },
+    resolvePerson: () => 'alice',
+    view: async () => ({ self: report.ip, formed: false, servers: [] }),
+    controller: { secrets: store.secrets, report: async () => report, pollPeers: async () => new Map() },
+    local: { redis: async () => admin, redisWithLongTimeout: async () => admin },
     flusher: { commit: async () => {} },
   } as unknown as Parameters<typeof registerBaselineRoutes>[1])
   netqd.post<{ Body: { args: unknown } }>('/v1/show', async ({ body }) => fakeNetqd(body.args))
@@ -61,6 +64,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   fakeNetqd.mockReset()
   report.protocol = PROTOCOL_VERSION
+  await store.admin.del(getAcceptancesKey())
   await store.admin.hset(getKey(), 'revision', '{"n":1}')
 })
 afterAll(async () => {
@@ -76,7 +80,9 @@ test('accepting a loss asks again for an edit that was stale, and prints the los
       /^Accepted loss 3fa9c1 of leaf01: No route to 10.1.0.0\/24\nAccepted 1 loss\./,
     ),
   })
-  expect(fakeNetqd.mock.calls).toEqual([[{ accept: '3fa9c1' }], [{ accept: '3fa9c1' }]])
+  const command = { accept: '3fa9c1', name: 'loss-3fa9c1' }
+  expect(fakeNetqd.mock.calls).toEqual([[command], [command]])
+  expect(await store.admin.hkeys(getAcceptancesKey())).toEqual([command.name])
   expect(await readRevision()).toBe('{"n":2}')
 })
 
@@ -99,6 +105,7 @@ test('a command that changes nothing says why', async () => {
     expect(result, line).toEqual({ status, text: expect.stringMatching(reason) })
     expect(result.text).toContain('Nothing was changed')
     expect(await readRevision()).toBe('{"n":1}')
+    expect(await store.admin.hkeys(getAcceptancesKey())).toEqual([])
   }
   fakeNetqd.mockReturnValue(toReply('{"n":1}', []))
   await expectUnchanged('accept loss leaf01', 1, /6 hexadecimal digits.*netq check reachability/)
