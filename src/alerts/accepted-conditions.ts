@@ -3,11 +3,13 @@
  * explaining their effects. What a pattern covers belongs to no alert, and explains nothing.
  */
 
+import type { LabelLookup } from '../base/text/net/node-selector.ts'
 import type { AlertAcknowledgment, StoredAlert } from '../protocol/alerts/alert.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
 import { type Acceptance, isAcceptanceActive, toAcknowledgment } from '../settings/acceptances/schema.ts'
 import type { ConditionTable } from './condition-table.ts'
 import { listObjects } from './relations.ts'
+import { createRemovalLookup } from './removal-events.ts'
 import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 const SENSOR_EVENT_TYPES: readonly string[] = ['Temp', 'Fan', 'PSU']
@@ -23,14 +25,17 @@ export function applyAcceptances(
   alerts: ReadonlyMap<string, StoredAlert>,
   acceptances: readonly Acceptance[],
   now: number,
+  { getLabels = () => undefined }: Partial<LabelLookup>,
 ): Map<string, AlertAcknowledgment> {
   const active = new Map(
     acceptances.filter((one) => isAcceptanceActive(one, now)).map((one) => [one.name, one]),
   )
   const byAlert = new Map(
-    active.values().flatMap((one) => (one.selector.kind === 'alert' ? [[one.selector.id, one] as const] : [])),
+    active
+      .values()
+      .flatMap((one) => (one.selector.kind === 'alert' ? [[one.selector.id, one] as const] : [])),
   )
-  const covered = findCoveredByPatterns(conditions.list().filter(isOpen), active)
+  const covered = findCoveredByPatterns(conditions.list().filter(isOpen), active, { getLabels })
   const closing = new Map<string, AlertAcknowledgment>()
   const release = (member: TrackedCondition) =>
     isOpen(member)
@@ -76,11 +81,13 @@ function findCommon(
 function findCoveredByPatterns(
   open: readonly TrackedCondition[],
   active: AcceptancesByName,
+  nodes: LabelLookup,
 ): Map<TrackedCondition, Acceptance> {
   const covered = new Map<TrackedCondition, Acceptance>()
   const byFault = new Map<string, Acceptance>()
+  const findRemoval = createRemovalLookup(active.values(), nodes)
   for (const member of open) {
-    const acceptance = active.get(member.condition.acceptedBy ?? '')
+    const acceptance = active.get(member.condition.acceptedBy ?? '') ?? findRemoval(member.condition)
     if (!acceptance) continue
     covered.set(member, acceptance)
     // A lost path may name the port at which it ends, but is not that port's fault.

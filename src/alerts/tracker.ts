@@ -91,7 +91,7 @@ export class AlertTracker {
     const context: TrackerContext = {
       ...inputs,
       cuts: this.pollSources(sources, inputs),
-      accepted: applyAcceptances(conditions, alerts.rows, inputs.acceptances, now),
+      accepted: applyAcceptances(conditions, alerts.rows, inputs.acceptances, now, inputs),
       isSeen: (node) => isSeenByNeighbors(node, conditions.list(), inputs),
     }
     markRepeats(conditions, alerts, paged, context)

@@ -4,10 +4,14 @@ import { unacceptByTokenRoute, unacceptRoute } from '../../protocol/alerts/route
 import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { type Acceptance, acceptanceSetting } from '../../settings/acceptances/schema.ts'
-import { readNamedRecords } from '../../store/settings/read.ts'
+import { changeSetting } from '../../settings/changes/schema.ts'
+import { readNamedRecord, readNamedRecords } from '../../store/settings/read.ts'
 import { openLocalStore, replyWithCommandResults } from '../core/forward-to-master.ts'
 import { runTokenChange } from '../core/token-change.ts'
 import { deleteAcceptance } from '../settings/acceptances/edits.ts'
+import { editSection } from '../settings/framework/edit-loop.ts'
+import { replaceRecord } from '../settings/framework/records.ts'
+import { EditConflictError } from '../settings/framework/section.ts'
 import { type AcknowledgmentDeps, parseAlertId } from './alert-acknowledgment.ts'
 import { restoreBaseline } from './baseline.ts'
 
@@ -27,13 +31,24 @@ export function registerUnacceptRoutes(server: FastifyInstance, deps: Acknowledg
 
 async function unaccept(deps: AcknowledgmentDeps, request: UnacceptRequest): Promise<CommandResult[]> {
   const { name, selector, until } = await findAcceptance(deps, request)
-  const isTimedAlert = selector.kind === 'alert' && until !== undefined
-  const isRestored = selector.kind === 'pattern' || isTimedAlert || (await restoreBaseline(deps, name))
+  // Only an acceptance without an end edits the baseline.
+  const isRestored = selector.kind === 'pattern' || until !== undefined || (await restoreBaseline(deps, name))
+  if (selector.kind === 'change') await withdrawPatterns(deps, selector.change)
   await deleteAcceptance(deps, name)
   return [
     commandResults.create('acceptance-undone', { name }),
     ...(isRestored ? [] : [commandResults.create('baseline-not-restored')]),
   ]
+}
+
+/** The end of an open change would otherwise accept its patterns again. */
+async function withdrawPatterns(deps: AcknowledgmentDeps, name: string): Promise<void> {
+  await editSection(deps, async (context) => {
+    const change = await readNamedRecord(await context.openStore(), changeSetting, name)
+    if (!change || change.report) return
+    if (!(await replaceRecord(context, changeSetting, { ...change, expect: [] }, change)))
+      throw new EditConflictError(apiErrors.create('configuration-outdated'))
+  })
 }
 
 async function findAcceptance(deps: AcknowledgmentDeps, request: UnacceptRequest): Promise<Acceptance> {

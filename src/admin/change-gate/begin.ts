@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { errorMessage } from '../../base/platform/log.ts'
 import { createNodeMatcher } from '../../base/text/net/node-selector.ts'
 import { ABANDONED_AFTER_MS, type PlannedChange } from '../../protocol/change-gate/change.ts'
 import {
@@ -9,18 +10,25 @@ import {
 import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { changeSetting } from '../../settings/changes/schema.ts'
-import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../settings/registry.ts'
+import { buildAddEdit, buildReplaceEdit } from '../../settings/registry.ts'
 import { snapshotSetting } from '../../settings/snapshots/schema.ts'
 import { readNamedRecord, readNamedRecords } from '../../store/settings/read.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { readAgents } from '../core/host-patterns.ts'
-import { awaitMasterTime, type ChangeCaller, type ChangeGateDeps, removeChange } from './records.ts'
+import { type ChangeDeclaration, fetchDeclaredAddresses, planAcceptanceWrite } from './acceptance.ts'
+import {
+  awaitMasterTime,
+  type ChangeCaller,
+  type ChangeGateDeps,
+  deleteChangeRecords,
+  removeChange,
+} from './records.ts'
 
-/** Records the start of a change, and opens its window. A repeated request keeps the first start. */
+/** Records the start of a change, accepts its patterns, and opens its window. It can be repeated. */
 export async function beginChange(
   deps: ChangeGateDeps,
   body: object,
-  { user }: ChangeCaller,
+  { user, mayAccept }: ChangeCaller,
 ): Promise<CommandResult[]> {
   const { silence: silenceMs, ...request } = parseChangeRequest(beginRequestSchema, body)
   const { name, nodes } = request
@@ -30,7 +38,11 @@ export async function beginChange(
   if (await readNamedRecord(await openLocalStore(deps), snapshotSetting, name))
     throw new ApiError(apiErrors.create('moment-taken', { name }))
   const draft = { ...request, hasSilence: silenceMs !== undefined, created: Date.now(), by: user }
-  const { change, isNew } = await storeChange(deps, draft)
+  const expect = mayAccept ? request.expect : []
+  const addresses = await fetchDeclaredAddresses(deps, { expect }).catch((error: unknown) => {
+    throw createChangeRefusal(`netqd did not list the addresses to expect: ${errorMessage(error)}`)
+  })
+  const { change, isNew } = await storeChange(deps, draft, { user, expect, addresses })
   const started = commandResults.create(isNew ? 'change-begun' : 'change-already-open', {
     name,
     time: change.time,
@@ -41,8 +53,7 @@ export async function beginChange(
     await deps.windows.open(change, until)
   } catch (error) {
     // A refusal says that nothing was changed.
-    if (isNew && error instanceof ApiError)
-      await writeSetting(deps, 'configuration', buildDeleteEdit(changeSetting, name))
+    if (isNew && error instanceof ApiError) await deleteChangeRecords(deps, change)
     throw error
   }
   return [started, commandResults.create('change-silenced', { nodes: nodes!, time: until })]
@@ -56,7 +67,11 @@ const listOptions = ({ nodes, hasSilence, expect, ignore }: PlannedChange) => [
 ]
 
 /** Starts over whenever another request has written first. */
-async function storeChange(deps: ChangeGateDeps, draft: Omit<PlannedChange, 'time'>) {
+async function storeChange(
+  deps: ChangeGateDeps,
+  draft: Omit<PlannedChange, 'time'>,
+  declaration: Omit<ChangeDeclaration, 'until'>,
+) {
   const { name } = draft
   for (;;) {
     const change = changeSetting.schema.parse({ ...draft, time: await awaitMasterTime(deps) })
@@ -73,7 +88,10 @@ async function storeChange(deps: ChangeGateDeps, draft: Omit<PlannedChange, 'tim
     const edit = existing
       ? buildReplaceEdit(changeSetting, change, existing)
       : buildAddEdit(changeSetting, change)
-    const { outcome } = await writeSetting(deps, 'configuration', edit)
+    const until = change.time + ABANDONED_AFTER_MS
+    const acceptance = await planAcceptanceWrite(deps, change, { ...declaration, until })
+    const records = [...edit.records, acceptance]
+    const { outcome } = await writeSetting(deps, 'configuration', { records })
     if (outcome === 'OK') return { change, isNew: true }
     if (outcome === 'FULL') await removeOldest(deps, change.time)
   }

@@ -1,18 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { PlannedChange } from '../../protocol/change-gate/change.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../protocol/core/heartbeat-timing.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { changeSetting } from '../../settings/changes/schema.ts'
-import { buildDeleteEdit } from '../../settings/registry.ts'
+import { toRecordWrite } from '../../settings/configuration-edit.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readNamedRecord } from '../../store/settings/read.ts'
+import type { BaselineRouteDeps } from '../alerts/baseline.ts'
 import { type MasterForwardDeps, openLocalStore, writeSetting } from '../core/forward-to-master.ts'
+import { planAcceptanceWrite } from './acceptance.ts'
 
 const HEARTBEAT_POLL_MS = 50
 
-export interface ChangeGateDeps extends MasterForwardDeps {
-  readonly paths: Pick<InstallPaths, 'netqdSocket'>
+export interface ChangeGateDeps extends MasterForwardDeps, BaselineRouteDeps {
   /** The silence of each change. Both methods can be repeated. */
   readonly windows: {
     open(change: PlannedChange, until: number): Promise<void>
@@ -22,6 +22,8 @@ export interface ChangeGateDeps extends MasterForwardDeps {
 
 export interface ChangeCaller {
   readonly user: string
+  /** False for an API token without the scope `accept`. Its patterns count only for the report. */
+  readonly mayAccept: boolean
   isConnected(): boolean
 }
 
@@ -49,5 +51,13 @@ export async function requireChange(deps: ChangeGateDeps, name: string): Promise
 /** The window goes first, because only the record leads to it. */
 export async function removeChange(deps: ChangeGateDeps, change: PlannedChange): Promise<void> {
   await deps.windows.close(change)
-  await writeSetting(deps, 'configuration', buildDeleteEdit(changeSetting, change.name))
+  await deleteChangeRecords(deps, change)
+}
+
+export async function deleteChangeRecords(deps: ChangeGateDeps, change: PlannedChange): Promise<void> {
+  const records = [
+    toRecordWrite(changeSetting.key, change.name, undefined),
+    await planAcceptanceWrite(deps, change),
+  ]
+  await writeSetting(deps, 'configuration', { records })
 }

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/change-gate/routes.ts'
 import { type CommandResult, commandResults } from '../../protocol/messages/command-results.ts'
 import { replyWithCommandResults } from '../core/forward-to-master.ts'
-import { runTokenChange } from '../core/token-change.ts'
+import { requireTokenScope, runTokenChange } from '../core/token-change.ts'
 import { beginChange } from './begin.ts'
 import { endChange } from './end.ts'
 import {
@@ -39,14 +39,16 @@ export function registerChangeGateRoutes(server: FastifyInstance, deps: ChangeGa
   ] as const) {
     serveRoute(server, route, async ({ raw, body }, reply) => {
       const { json: _, ...request } = body ?? {}
-      const outcome = await operate(deps, request, toCaller(deps.resolvePerson(raw), reply))
+      const outcome = await operate(deps, request, toCaller(deps.resolvePerson(raw), true, reply))
       return Array.isArray(outcome) ? replyWithCommandResults(reply, body, ...outcome) : outcome
     })
   }
   serveRoute(server, changeByTokenRoute, ({ input }, reply) => {
     const { do: verb, ...call } = input
     return runTokenChange(deps, 'change', { ...call, action: `netq change ${verb}` }, async (user) => {
-      const outcome = await OPERATIONS[verb](deps, call.request, toCaller(user, reply))
+      const token = await requireTokenScope(deps, 'change', call.token)
+      const caller = toCaller(user, token.scopes!.includes('accept'), reply)
+      const outcome = await OPERATIONS[verb](deps, call.request, caller)
       if (Array.isArray(outcome)) return { results: outcome.map(commandResults.toMessage) }
       if (outcome.state === 'settling') reply.code(HTTP_ACCEPTED)
       return outcome
@@ -54,8 +56,9 @@ export function registerChangeGateRoutes(server: FastifyInstance, deps: ChangeGa
   })
 }
 
-const toCaller = (user: string, reply: FastifyReply): ChangeCaller => ({
+const toCaller = (user: string, mayAccept: boolean, reply: FastifyReply): ChangeCaller => ({
   user,
+  mayAccept,
   isConnected: () => !reply.raw.destroyed,
 })
 

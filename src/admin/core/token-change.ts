@@ -2,8 +2,8 @@ import { maskArguments } from '../../access/audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../access/audit/recorder.ts'
 import type { AuditActor } from '../../protocol/access/audit-events.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
-import { isExpiredToken } from '../../settings/api-tokens/schema.ts'
-import { type NamedSettingRecord, TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
+import { type ApiToken, isExpiredToken } from '../../settings/api-tokens/schema.ts'
+import { TOKEN_AUTHOR_PREFIX } from '../../settings/framework/named-setting.ts'
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'
 
@@ -49,7 +49,7 @@ export async function requireTokenScope(
   deps: LocalStoreDeps,
   scope: keyof typeof REFUSAL_CODES,
   text: string,
-): Promise<NamedSettingRecord> {
+): Promise<ApiToken> {
   const token = await readApiToken(await openLocalStore(deps), text)
   if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
     throw new ApiError(apiErrors.create(REFUSAL_CODES[scope]))

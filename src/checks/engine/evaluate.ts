@@ -91,6 +91,7 @@ export type TestSelector = (number: number) => boolean
 export type AcceptanceLookup = (
   failure: CheckFinding,
   test: number,
+  snapshot: NetworkState,
 ) => { readonly suppressedBy: string } | { readonly alertId: string } | undefined
 
 /** Evaluates the selected tests of a check on the given hosts. */
@@ -159,7 +160,7 @@ export function* evaluateTests(
       for (const testFinding of extra ? [...outcome.findings, extra] : outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
-        const acceptance = isFailure ? findAcceptance(finding, number) : undefined
+        const acceptance = isFailure ? findAcceptance(finding, number, snapshot) : undefined
         if (acceptance && 'alertId' in acceptance) accepted.push({ ...finding, ...acceptance })
         else if (acceptance) suppressed.push({ ...finding, ...acceptance })
         else if (isFailure) failed.push(finding)

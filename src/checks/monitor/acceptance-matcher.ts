@@ -1,6 +1,10 @@
 import { compileHostMatcher, type LabelLookup } from '../../base/text/net/node-selector.ts'
 import { isInRanges } from '../../base/text/parse/number-ranges.ts'
+import { DeclaredRemovals, type RemovalDeclarations } from '../../network/expectations/declared-removals.ts'
+import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { AlertMember } from '../../protocol/alerts/alert.ts'
+import { compileDeclaration, toCheckSubject } from '../../protocol/change-gate/declarations.ts'
 import { formatConditionKey } from '../../protocol/checks/continuous-checks.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import {
@@ -9,12 +13,13 @@ import {
   isAcceptanceActive,
   type PatternSelector,
 } from '../../settings/acceptances/schema.ts'
-import { compileFailureMatcher, isSuppression, isUnbound } from '../../settings/acceptances/suppression.ts'
+import { compileFailureMatcher, isUnbound } from '../../settings/acceptances/suppression.ts'
 import type { AcceptanceLookup, CheckFinding } from '../engine/evaluate.ts'
 import { AcceptedFailures } from './accepted-failures.ts'
 import { isWithin, toBoundFindings } from './bound-findings.ts'
 
-type FailureMatcher = (failure: CheckFinding, test: number) => boolean
+/** @param snapshot the one in which the failure was found */
+type FailureMatcher = (failure: CheckFinding, test: number, snapshot: NetworkState) => boolean
 
 interface Rule {
   readonly acceptance: Acceptance
@@ -58,38 +63,35 @@ export class AcceptanceMatcher {
   private readonly check: string
   private readonly alerts: AcceptedFailures
   private readonly rules: readonly Rule[]
+  private readonly snapshot: NetworkState
 
-  constructor({ records, alerts }: ActiveAcceptances, check: string, nodes: LabelLookup) {
+  constructor({ records, alerts }: ActiveAcceptances, check: string, snapshot: NetworkState) {
     this.check = check
     this.alerts = alerts
-    this.rules = records
-      .filter(isSuppression)
-      .filter(({ selector }) => selector.check === check)
-      .map((acceptance) => ({
-        acceptance,
-        selects: compilePattern(acceptance.selector, nodes),
-        bound:
-          acceptance.findings && new Map(acceptance.findings.map((one) => [formatConditionKey(one), one])),
-        covered: new Set(),
-        uncovered: new Set(),
-      }))
+    this.snapshot = snapshot
+    this.rules = records.flatMap((acceptance) => {
+      const selects = compileSelector(acceptance, check, snapshot)
+      const bound =
+        acceptance.findings && new Map(acceptance.findings.map((one) => [formatConditionKey(one), one]))
+      return selects ? { acceptance, selects, bound, covered: new Set(), uncovered: new Set() } : []
+    })
   }
 
-  readonly findAcceptance: AcceptanceLookup = (failure, test) => {
-    const suppressedBy = this.findPattern(failure, test)
+  readonly findAcceptance: AcceptanceLookup = (failure, test, snapshot) => {
+    const suppressedBy = this.findPattern(failure, test, snapshot)
     if (suppressedBy !== undefined) return { suppressedBy }
     const [alertId] = this.alerts.listAlerts(this.check, failure)
     return alertId === undefined ? undefined : { alertId }
   }
 
   /** Returns the name of the first acceptance whose pattern covers a finding. */
-  findPattern(finding: CheckFinding, test: number): string | undefined {
+  findPattern(finding: CheckFinding, test: number, snapshot = this.snapshot): string | undefined {
     let name: string | undefined
     for (const rule of this.rules) {
-      if (this.covers(rule, finding, test)) {
+      if (rule.covered.has(finding) || this.covers(rule, finding, test, snapshot)) {
         rule.covered.add(finding)
         name ??= rule.acceptance.name
-      } else if (rule.selects(finding, test)) rule.uncovered.add(finding)
+      } else if (rule.selects(finding, test, snapshot)) rule.uncovered.add(finding)
     }
     return name
   }
@@ -109,10 +111,15 @@ export class AcceptanceMatcher {
     ])
   }
 
-  private covers({ acceptance, selects, bound }: Rule, finding: CheckFinding, test: number): boolean {
+  private covers(
+    { acceptance, selects, bound }: Rule,
+    finding: CheckFinding,
+    test: number,
+    snapshot: NetworkState,
+  ): boolean {
     if (!bound) {
       const isLater = isUnbound(acceptance) && (finding.since ?? 0) > acceptance.created
-      return !isLater && selects(finding, test)
+      return !isLater && selects(finding, test, snapshot)
     }
     return (
       bound.size > 0 &&
@@ -121,6 +128,26 @@ export class AcceptanceMatcher {
         return accepted !== undefined && isWithin(current, accepted)
       })
     )
+  }
+}
+
+/** Returns undefined for an acceptance that has no pattern for this check. */
+function compileSelector(
+  { selector }: Acceptance,
+  check: string,
+  nodes: LabelLookup,
+): FailureMatcher | undefined {
+  if (selector.kind === 'change') return compileChange(selector, check, nodes)
+  return selector.kind === 'pattern' && selector.check === check ? compilePattern(selector, nodes) : undefined
+}
+
+/** A change expects the failures that it names, and the losses of what it may remove. */
+function compileChange(change: RemovalDeclarations, check: string, nodes: LabelLookup): FailureMatcher {
+  const declarations = change.expect.map((text) => compileDeclaration(text, nodes))
+  const getRemovals = memoizeByIdentity((snapshot: NetworkState) => new DeclaredRemovals(snapshot, change))
+  return (failure, _, snapshot) => {
+    const subject = toCheckSubject(check, failure)
+    return declarations.some(({ matches }) => matches(subject)) || getRemovals(snapshot).explainsAll(failure)
   }
 }
 

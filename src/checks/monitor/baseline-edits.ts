@@ -8,6 +8,7 @@ import {
   type NetworkObservation,
   type Observations,
 } from '../../network/expectations/baseline-learner.ts'
+import { DeclaredRemovals, type RemovalDeclarations } from '../../network/expectations/declared-removals.ts'
 import { observeHiddenPrefixes } from '../../network/expectations/hidden-prefixes.ts'
 import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
 import { listReplacedRoutes } from '../../network/expectations/route-losses.ts'
@@ -100,6 +101,29 @@ export function planAcceptance(
   otherTests: readonly CheckTest[],
   name?: string,
 ): BaselineEditReply {
+  const select: PartSelector = (finding, ...place) =>
+    isChosen(finding, ...place) ? finding.listLosses!() : []
+  return planLosses(snapshot, select, otherTests, name)
+}
+
+/** Plans to accept the losses that follow from a change's removals. The rest of a finding goes on failing. */
+export function planRemoval(
+  snapshot: NetworkState,
+  change: RemovalDeclarations,
+  name: string | undefined,
+): BaselineEditReply {
+  const removals = new DeclaredRemovals(snapshot, change)
+  return planLosses(snapshot, (finding) => removals.select(finding.listLosses!()), [], name)
+}
+
+type PartSelector = (...finding: Parameters<LossSelector>) => readonly Loss[]
+
+function planLosses(
+  snapshot: NetworkState,
+  select: PartSelector,
+  otherTests: readonly CheckTest[],
+  name: string | undefined,
+): BaselineEditReply {
   const tests = [
     forwardingTest,
     expectedRoutesTest,
@@ -112,14 +136,15 @@ export function planAcceptance(
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>
       evaluateHost(hostname)
-        .findings.filter((finding) => finding.about.lossId && isChosen(finding, hostname, test))
-        .map((finding) => ({ ...finding, hostname })),
+        .findings.filter(({ about }) => about.lossId)
+        .map((finding) => ({ ...finding, hostname, losses: select(finding, hostname, test) }))
+        .filter(({ losses }) => losses.length > 0),
     )
   })
   const baseline = Baseline.of(snapshot.baseline)
   const losses = addMirroredLosses(
     snapshot,
-    chosen.flatMap((finding) => finding.listLosses!()),
+    chosen.flatMap((finding) => finding.losses),
   )
   // A node that does not reach a loopback has usually lost the route to it as well.
   const routes = losses.flatMap(([key, sources]): Loss[] =>

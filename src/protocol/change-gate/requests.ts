@@ -10,6 +10,8 @@ import { DEFAULT_END_TIMEOUT_MS, DEFAULT_SETTLE_MS } from './report.ts'
 import { gateReportSchema } from './report-schema.ts'
 
 export const MAX_PATTERNS = 100
+/** The removal of further addresses, or of further rows with events, has to be accepted by hand. */
+export const MAX_DECLARED_ROWS = 1000
 const MAX_DURATION_MS = 7 * 86_400_000
 
 const name = z
@@ -97,8 +99,27 @@ export const evaluationRequestSchema = z.object({
 })
 export type EvaluationRequest = z.infer<typeof evaluationRequestSchema>
 
+/** The argument of `DECLARED_ADDRESSES_QUERY`. Without `at`, it is about the present. */
+export const addressRequestSchema = z.object({ expect: patterns, at: z.number().optional() })
+export type AddressRequest = z.infer<typeof addressRequestSchema>
+
+/** An interface's address, with its prefix length, that a change may remove. */
+export const declaredAddressSchema = z.object({ hostname: z.string(), address: z.string() })
+export type DeclaredAddress = z.infer<typeof declaredAddressSchema>
+
+export const addressReplySchema = z.object({ addresses: z.array(declaredAddressSchema) })
+
+/** What a change has declared, and is gone at its end. */
+export const changeRemovalSchema = z.object({
+  /** The patterns that name it. */
+  expect: z.array(z.string()).readonly(),
+  /** Those of its rows whose removal raises an event. */
+  rows: z.array(z.object({ hostname: z.string(), table: z.string(), key: z.string() })).readonly(),
+})
+export type ChangeRemoval = z.infer<typeof changeRemovalSchema>
+
 export const evaluationReplySchema = z.union([
-  z.object({ report: gateReportSchema }),
+  z.object({ report: gateReportSchema, removal: changeRemovalSchema.optional() }),
   z.object({ reason: safeTextSchema }),
 ])
 export type EvaluationReply = z.infer<typeof evaluationReplySchema>

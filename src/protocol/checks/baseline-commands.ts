@@ -18,6 +18,8 @@ const name = z.string().regex(SETTING_NAME_PATTERN)
 export const baselineCommandSchema = z.union([
   z.object({ accept: z.string().regex(LOSS_SELECTOR_PATTERN), name: name.optional() }),
   z.object({ alert: alertIdSchema, name: name.optional() }),
+  // The losses that follow from the removals which the acceptance `change` declares.
+  z.object({ change: name, name }),
   z.object({ undo: name }),
   z.object({ learn: z.literal(true) }),
 ])

@@ -442,7 +442,7 @@ const unavailable = {
   'change-not-evaluated': defineMessage(
     { name: safeTextSchema, problem: safeTextSchema },
     (f) =>
-      `Change ${f.name} could not be evaluated: ${f.problem}. Nothing was changed. Try another server, or abandon it: netq change delete ${f.name}`,
+      `Change ${f.name} could not be evaluated: ${f.problem}. No report was stored. Try another server, or abandon it: netq change delete ${f.name}`,
   ),
   'change-still-silenced': defineMessage(
     { name: safeTextSchema, problem: safeTextSchema },

@@ -275,9 +275,8 @@ const specsByName = new Map<string, QuerySpec>(allSpecs.map((spec) => [spec.name
 export const CONTINUOUS_CHECKS_QUERY = 'continuous-checks'
 
 /**
- * The internal query that computes an edit of the baseline, and changes nothing itself. With `accept`, the ID
- * of a loss or `all`, the edit stops expecting what is lost. With `learn`, it expects everything that works
- * now. It returns a `BaselineEditReply`.
+ * The internal query that computes an edit of the baseline, and changes nothing itself. Its arguments are a
+ * `BaselineCommand`, and it returns a `BaselineEditReply`.
  */
 export const EDIT_BASELINE_QUERY = 'edit-baseline'
 
@@ -296,6 +295,12 @@ export const OUTAGE_CAUSE_QUERY = 'outage-cause'
  */
 export const EVALUATE_CHANGE_QUERY = 'evaluate-change'
 
+/**
+ * The internal query for the addresses that a change may remove. Its argument `request` is an
+ * `AddressRequest` as JSON.
+ */
+export const DECLARED_ADDRESSES_QUERY = 'declared-addresses'
+
 /** The queries that only netq's own services may run, with their classes. */
 export const INTERNAL_QUERIES: ReadonlyMap<string, QueryQueueClass> = new Map([
   [CONTINUOUS_CHECKS_QUERY, 'continuous'],
@@ -303,6 +308,7 @@ export const INTERNAL_QUERIES: ReadonlyMap<string, QueryQueueClass> = new Map([
   [MATCH_SUPPRESSION_QUERY, 'compared'],
   [OUTAGE_CAUSE_QUERY, 'past'],
   [EVALUATE_CHANGE_QUERY, 'past'],
+  [DECLARED_ADDRESSES_QUERY, 'past'],
 ])
 
 /** Returns the class of a query, which selects its queue. */

@@ -1,5 +1,7 @@
 import { forEachDifference } from '../../history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+import { type ChangeRemoval, MAX_DECLARED_ROWS } from '../../protocol/change-gate/requests.ts'
+import { formatRowKey } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { listChangedFields } from '../changes/causes/row-timeline.ts'
 import { formatRowName, summarizeChange } from '../changes/change-summary.ts'
@@ -48,8 +50,11 @@ export const toRowSubject = (change: ParsedChange): FindingSubject => ({
   detail: summarizeChange(change),
 })
 
-/** Adds the configuration edits, and the other rows that differ between the start and the end. */
-export async function addDifferences(context: GateContext): Promise<void> {
+/**
+ * Adds the configuration edits, and the other rows that differ between the start and the end. Returns the
+ * declared removals among them, if any.
+ */
+export async function addDifferences(context: GateContext): Promise<ChangeRemoval | undefined> {
   const { range, report, scope } = context
   const changes: ParsedChange[] = []
   await scanHosts(range, (hostname) => {
@@ -76,6 +81,24 @@ export async function addDifferences(context: GateContext): Promise<void> {
     const follows = origin && `follows from ${origin.table.name} ${formatRowName(origin)}`
     addDifference(context, toRowSubject(change), isWorkload(origin ?? change) ? 'workload' : follows)
   }
+  return findRemoval(changes, scope)
+}
+
+function findRemoval(changes: readonly ParsedChange[], scope: ChangeScope): ChangeRemoval | undefined {
+  const removed = changes.filter(({ after }) => !after)
+  const patterns = new Map(removed.map((change) => [change, scope.listRemovalPatterns(toRowSubject(change))]))
+  const isDeclared = (change: ParsedChange) => patterns.get(change)!.length > 0
+  if (!removed.some(isDeclared)) return undefined
+  const derived = findDerivedRows(removed, isDeclared)
+  const rows = removed
+    .filter((change) => change.table.toEvent && (isDeclared(change) || derived.has(change)))
+    .slice(0, MAX_DECLARED_ROWS)
+    .map(({ hostname, table, before }) => ({
+      hostname,
+      table: table.name,
+      key: formatRowKey(table, before!.row),
+    }))
+  return { expect: [...new Set([...patterns.values()].flat())], rows }
 }
 
 function addDifference(

@@ -66,13 +66,16 @@ async function evaluateChange(request: EvaluationRequest, context: GateContext):
       : findMissingInput(request, range.to)
   if (obstacle && !isFinal) return { reason: formatSubject(obstacle) }
   if (obstacle) builder.add('settling', 'unknown', obstacle)
-  for (const addFindings of [addFailures, addOutages, addDifferences, addInterruptions, addMissingData])
-    await addFindings(context)
+  await addFailures(context)
+  await addOutages(context)
+  const removal = await addDifferences(context)
+  await addInterruptions(context)
+  await addMissingData(context)
   const report = builder.build(range.to, scope.listUnmatched())
   const problems = report.findings.filter(({ status }) => status === report.verdict)
   // No wait takes an outage back.
   const mayRecover = problems.length > 0 && problems.every(({ section }) => section !== 'outages')
-  if (isFinal || !mayRecover || quietMs >= confirmationMs) return { report }
+  if (isFinal || !mayRecover || quietMs >= confirmationMs) return { report, removal }
   return { reason: `this may still recover: ${formatSubject(problems[0]!)}` }
 }
 

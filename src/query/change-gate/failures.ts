@@ -1,5 +1,6 @@
 import { type CheckFinding, isAdvisory, isCutShort } from '../../checks/engine/evaluate.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
+import { DeclaredRemovals } from '../../network/expectations/declared-removals.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { toCheckSubject } from '../../protocol/change-gate/declarations.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
@@ -10,9 +11,11 @@ import { prepareChecks } from '../checks/check-all-handler.ts'
 import { type ChangeKind, prepareComparison, toChangeVerdict } from '../checks/compare-with-earlier.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import { runChecks } from '../checks/run.ts'
+import type { QueryDataSources } from '../core/handler.ts'
 import { type GateContext, scanHosts } from './context.ts'
+import { readDeclaredAddresses } from './declared-addresses.ts'
 import type { FindingSubject } from './report-builder.ts'
-import { PREEXISTING_NOTE } from './scope.ts'
+import { PREEXISTING_NOTE, REMOVAL_NOTE } from './scope.ts'
 import { addUnseenEffects } from './unseen-effects.ts'
 
 const NOTES: Partial<Record<ChangeKind, string>> = { 'still failing': PREEXISTING_NOTE, healed: 'healed' }
@@ -22,8 +25,13 @@ const REASON_SUFFIXES: Partial<Record<ChangeKind, string>> = {
 
 /** Adds the result of `check all against` the start of the change. */
 export async function addFailures(context: GateContext): Promise<void> {
-  const { scope, report } = context
+  const { scope, report, before } = context
+  const { expect } = scope.change
+  const addresses = await readDeclaredAddresses(before, expect)
   const { checks, run, changes } = await compareChecks(context)
+  const removals = new DeclaredRemovals(run.snapshot, { expect, addresses })
+  const findExcuse = (subject: FindingSubject, finding: CheckFinding) =>
+    scope.findExcuse(subject) ?? (removals.explainsAll(finding) ? REMOVAL_NOTE : undefined)
   // Every check has such a finding for a silent agent, which is listed once as missing data.
   const isWorthListing = ({ hostname, verdict }: CheckFinding) =>
     verdict === 'failed' || (run.snapshot.getLiveness(hostname)?.status ?? 'Fresh') === 'Fresh'
@@ -33,7 +41,8 @@ export async function addFailures(context: GateContext): Promise<void> {
     const verdict = toChangeVerdict(entry)
     // What was not evaluated can be anywhere, so no expectation matches it.
     if (isCutShort(finding)) report.add('coverage', 'unknown', subject)
-    else if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
+    else if (verdict)
+      report.addUnlessExpected(toSection(check), verdict, subject, findExcuse(subject, finding))
     else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')
   }
   await addUnseenEffects(context, run.snapshot)
@@ -59,11 +68,17 @@ function toSubject(check: string, finding: CheckFinding, suffix = ''): FindingSu
   return { ...toCheckSubject(check, finding), detail: finding.reason + suffix }
 }
 
+/** The report lists what its change expects, and what another change expects counts for this one too. */
+async function omitChangeAcceptances(sources: QueryDataSources): Promise<QueryDataSources> {
+  const others = (await sources.acceptances()).filter(({ selector }) => selector.kind !== 'change')
+  return { ...sources, acceptances: async () => others }
+}
+
 /** One model serves both times. A second would double the time and the memory in a large network. */
 async function compareChecks(context: GateContext) {
   const { range, before } = context
   const model = new NetworkModel()
-  const sources = { ...context.sources, model: async () => model }
+  const sources = { ...(await omitChangeAcceptances(context.sources)), model: async () => model }
   // Servers have no history.
   const checks = await prepareChecks(
     ALL_CHECKS.filter(({ target }) => target === undefined),

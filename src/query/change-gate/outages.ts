@@ -30,10 +30,9 @@ function addOutage({ range, scope, report }: GateContext, outage: Outage): void 
   const latestStart = start.time + (end ? (start.uncertaintyMs ?? 0) : 0)
   if (latestStart < range.from && !hasGrown) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
   else {
-    const excuse = scope.findSharedExcuse(
-      subject,
-      (matches) => paths.length > 0 && isConfinedTo(outage, matches),
-    )
+    const excuse =
+      scope.findSharedExcuse(subject, (matches) => paths.length > 0 && isConfinedTo(outage, matches)) ??
+      (outage.isAccepted && 'accepted')
     report.addUnlessExpected(
       'outages',
       start.time < range.from && !hasGrown ? 'unknown' : 'failed',

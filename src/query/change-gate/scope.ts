@@ -6,17 +6,20 @@ import {
   compileNodeList,
   type Declaration,
   type HostMatcher,
+  namesRemoval,
 } from '../../protocol/change-gate/declarations.ts'
 import type { FindingSubject } from './report-builder.ts'
 
 export const NAMED_NODE_NOTE = 'node of this change'
 export const PREEXISTING_NOTE = 'since before the change'
+export const REMOVAL_NOTE = 'follows from a declared removal'
 const DECLARED_NOTE = 'declared'
 
 /** Tells which findings a change has declared, by naming nodes or with patterns. */
 export class ChangeScope {
   readonly change: PlannedChange
   readonly isNamed: HostMatcher
+  private readonly expected: readonly Declaration[]
   private readonly ignored: readonly Declaration[]
   private readonly declarations: readonly Declaration[]
   private readonly matched = new Set<string>()
@@ -29,7 +32,8 @@ export class ChangeScope {
     const isNode = (name: string) => !parsePrefix(name) || nodes.some(({ hostname }) => hostname === name)
     this.isNamed = (name) => isListed(name) && isNode(name)
     this.ignored = change.ignore.map((text) => compileDeclaration(text, labels))
-    this.declarations = [...change.expect.map((text) => compileDeclaration(text, labels)), ...this.ignored]
+    this.expected = change.expect.map((text) => compileDeclaration(text, labels))
+    this.declarations = [...this.expected, ...this.ignored]
   }
 
   isIgnored(subject: FindingSubject): boolean {
@@ -54,6 +58,11 @@ export class ChangeScope {
     if (found.every(({ matchesHost }) => matchesHost) && !isConfinedTo(isNamedOrDeclared)) return undefined
     for (const { text } of found) this.matched.add(text)
     return isConfinedTo(this.isNamed) ? NAMED_NODE_NOTE : DECLARED_NOTE
+  }
+
+  /** Returns the patterns of `expect` that declare the removal of a row. */
+  listRemovalPatterns(subject: FindingSubject): string[] {
+    return this.expected.filter((one) => namesRemoval(one) && one.matches(subject)).map(({ text }) => text)
   }
 
   listUnmatched(): string[] {

@@ -5,6 +5,7 @@ import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import type { builtinQueries } from '../../protocol/query/specs.ts'
 import { tables } from '../../tables/index.ts'
 import { alertsHandler } from '../alerts/handler.ts'
+import { declaredAddressesHandler } from '../change-gate/declared-addresses.ts'
 import { changeEvaluationHandler } from '../change-gate/evaluate.ts'
 import { changeListHandler, changeReportHandler } from '../change-gate/handlers.ts'
 import { addressHistoryHandler, macHistoryHandler } from '../changes/address-history.ts'
@@ -120,6 +121,7 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
     completionHandler,
     outageCauseHandler,
     changeEvaluationHandler,
+    declaredAddressesHandler,
   ].map((handler) => [handler.name, handler]),
 )
 

@@ -26,7 +26,7 @@ const COLUMNS = defineColumns({
 
 const FIELDS = {
   name: stringSchema,
-  kind: createEnumSchema('alert', 'loss', 'suppression', 'change'),
+  kind: createEnumSchema('alert', 'loss', 'suppression', 'change', 'removal'),
   what: stringSchema,
   findings: { ...numberSchema, description: 'Number of findings that it covers now' },
   editedBaseline: { ...booleanSchema, description: 'True if undoing it restores a part of the baseline' },
@@ -73,6 +73,7 @@ function describeSelector(selector: Acceptance['selector']): string {
   if (selector.kind === 'alert') return `alert ${selector.id}${selector.summary && `: ${selector.summary}`}`
   if (selector.kind === 'loss') return `loss ${selector.id}`
   if (selector.kind === 'change') return `change ${selector.change}: ${selector.expect.join(' ')}`
+  if (selector.kind === 'removal') return `removed by change ${selector.change}: ${selector.expect.join(' ')}`
   const { check, tests, hostname, about } = selector
   return Object.entries({ check: toCheckKeyword(check), include: tests, hostname, about })
     .flatMap(([word, value]) => (value === undefined ? [] : [word, value]))

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { alertIdSchema, commentSchema } from '../../protocol/alerts/acknowledgment.ts'
 import type { AlertAcknowledgment } from '../../protocol/alerts/alert.ts'
 import { SEVERITIES } from '../../protocol/alerts/notifications.ts'
+import { changeRemovalSchema, declaredAddressSchema } from '../../protocol/change-gate/requests.ts'
 import { namedRecordSchema, type SettingStorage } from '../framework/named-setting.ts'
 
 /** Of alerts, losses and changes. Suppressions have a limit of their own. */
@@ -37,6 +38,16 @@ const changeSelectorSchema = z.object({
   kind: z.literal('change'),
   change: z.string(),
   expect: z.array(z.string()).readonly(),
+  /** Those that the patterns selected at the start of the change. */
+  addresses: z.array(declaredAddressSchema).readonly().optional(),
+})
+
+/** What a change has declared and removed. Its losses have left the baseline. */
+const removalSelectorSchema = changeRemovalSchema.extend({
+  kind: z.literal('removal'),
+  change: z.string(),
+  /** The end of the change, by the master's clock. A row that returns and goes again is not covered. */
+  time: z.number(),
 })
 
 /** A failure as it was accepted. The first three fields are those of its condition's key. */
@@ -61,6 +72,7 @@ const acceptanceSchema = namedRecordSchema.extend({
     lossSelectorSchema,
     patternSelectorSchema,
     changeSelectorSchema,
+    removalSelectorSchema,
   ]),
   /** For a pattern without an end: what it still covers. Absent until the checks have told that. */
   findings: z.exactOptional(z.array(boundFindingSchema).readonly()),

@@ -22,6 +22,7 @@ export async function readAcceptanceUses(store: StoreHandle, now: number): Promi
   const byName = Map.groupBy(open, ({ condition }) => condition.acceptedBy)
   const byAlert = Map.groupBy(open, ({ alertId }) => alertId)
   const countFindings = ({ name, selector, findings }: Acceptance) => {
+    if (selector.kind === 'removal') return open.filter(({ acceptedBy }) => acceptedBy === name).length
     if (selector.kind !== 'alert') return (findings ?? byName.get(name) ?? []).length
     return byAlert.get(selector.id)?.filter(({ isAccepted }) => isAccepted).length ?? 0
   }
@@ -35,9 +36,10 @@ export async function readAcceptanceUses(store: StoreHandle, now: number): Promi
   })
 }
 
-/** The notifier and the baseline follow a new acceptance of an alert or a loss within a short time. */
+/** The notifier and the baseline follow a new acceptance of an alert, a loss or a removal within a short time. */
 function mayCoverMore({ selector: { kind }, findings, created }: Acceptance, now: number): boolean {
-  if (kind === 'alert' || kind === 'loss') return now - created < BASELINE_QUERY_TIMEOUT_MS
+  if (kind === 'alert' || kind === 'loss' || kind === 'removal')
+    return now - created < BASELINE_QUERY_TIMEOUT_MS
   return findings === undefined
 }
 

@@ -1,15 +1,18 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { beginChange } from '../../../src/admin/change-gate/begin.ts'
 import { endChange } from '../../../src/admin/change-gate/end.ts'
-import type { ChangeGateDeps } from '../../../src/admin/change-gate/records.ts'
-import type { PlannedChange } from '../../../src/protocol/change-gate/change.ts'
+import { type ChangeGateDeps, removeChange } from '../../../src/admin/change-gate/records.ts'
+import { ABANDONED_AFTER_MS, type PlannedChange } from '../../../src/protocol/change-gate/change.ts'
 import { createChangeRefusal } from '../../../src/protocol/change-gate/requests.ts'
+import { acceptanceSetting } from '../../../src/settings/acceptances/schema.ts'
 import { changeSetting } from '../../../src/settings/changes/schema.ts'
 import { readNamedRecords } from '../../../src/store/settings/read.ts'
+import { formatRowKey } from '../../../src/tables/core/table.ts'
+import { addressTable } from '../../../src/tables/l3/address.ts'
 import { buildSampleChange } from '../../support/query/sample-change.ts'
 import { startThresholdStore, type ThresholdStore } from '../../support/threshold-store.ts'
 
-const caller = { user: 'alice', isConnected: () => true }
+const caller = { user: 'alice', mayAccept: true, isConnected: () => true }
 const fakeWindows = {
   open: () => Promise.reject(createChangeRefusal('Too many silences')),
   close: async () => {},
@@ -22,17 +25,26 @@ beforeAll(async () => {
   deps = { ...store.deps, paths: store.paths, windows: fakeWindows }
   const { redis, keys } = store.handle
   fakeHeartbeat = setInterval(() => redis.hset(keys.cluster, 'marker-time', Date.now()).catch(() => {}), 20)
-  await store.addAgent('leaf01')
+  const leaf = await store.addAgent('leaf01')
+  for (const [port, address] of [
+    ['swp1', '10.1.1.1/24'],
+    ['swp2', '10.1.2.1/24'],
+  ]) {
+    const row = { address, interface: port, vrf: 'default' }
+    await leaf.put('address', formatRowKey(addressTable, row), row)
+  }
 })
 afterAll(() => {
   clearInterval(fakeHeartbeat)
   return store.stop()
 })
 const getKey = () => store.handle.keys.control(changeSetting.key)
-beforeEach(async () => void (await store.handle.redis.del(getKey())))
+const getAcceptancesKey = () => store.handle.keys.control(acceptanceSetting.key)
+beforeEach(async () => void (await store.handle.redis.del(getKey(), getAcceptancesKey())))
 
 const begin = (options = {}) => beginChange(deps, { name: 'work', ...options }, caller)
 const save = (change: PlannedChange) => store.handle.redis.hset(getKey(), change.name, JSON.stringify(change))
+const listAcceptances = () => readNamedRecords(store.handle, acceptanceSetting)
 const list = () => readNamedRecords(store.handle, changeSetting)
 
 it('makes room by dropping the oldest changes that are not in progress', async () => {
@@ -63,7 +75,10 @@ it('reuses the name of a change that passed, but not of one that is open with ot
 
 it('stores nothing if the silence is refused', async () => {
   await expect(begin({ silence: '1h' })).rejects.toThrow('needs `nodes`')
-  await expect(begin({ nodes: 'leaf01', silence: '1h' })).rejects.toThrow('Too many silences')
+  await expect(begin({ nodes: 'leaf01', silence: '1h', expect: ['check-bgp'] })).rejects.toThrow(
+    'Too many silences',
+  )
+  expect(await listAcceptances()).toEqual([])
   expect(await list()).toEqual([])
 })
 
@@ -73,4 +88,48 @@ it('leaves a change open if the server has no history', async () => {
   const request = { name: 'work', timeout: '30s', since: change.time / 1000 }
   await expect(endChange(deps, request, caller)).rejects.toThrow(/could not be evaluated: .*history/i)
   expect(await list()).toEqual([change])
+})
+
+it('accepts the patterns from the start, until the change is abandoned or deleted', async () => {
+  const patterns = ['check-bgp@leaf01', 'link:swp2']
+  await begin({ expect: patterns })
+  const [change] = await list()
+  expect(await listAcceptances()).toMatchObject([
+    {
+      name: 'change-work',
+      until: change.time + ABANDONED_AFTER_MS,
+      selector: { expect: patterns, addresses: [{ hostname: 'leaf01', address: '10.1.2.1/24' }] },
+    },
+  ])
+  await removeChange(deps, change)
+  expect([await list(), await listAcceptances()]).toEqual([[], []])
+})
+
+it('accepts further patterns with the first request to end', async () => {
+  await begin({ expect: ['check-bgp'] })
+  const reply = await endChange(deps, { name: 'work', expect: ['route:10.1.*'] }, caller)
+  expect(reply.state).toBe('settling')
+  expect(await listAcceptances()).toMatchObject([{ selector: { expect: ['check-bgp', 'route:10.1.*'] } }])
+})
+
+it('accepts nothing for a caller who may not', async () => {
+  const token = { ...caller, mayAccept: false }
+  await beginChange(deps, { name: 'work', expect: ['check-bgp'] }, token)
+  await endChange(deps, { name: 'work', expect: ['check-ospf'] }, token)
+  expect(await list()).toMatchObject([{ expect: ['check-bgp'] }])
+  expect(await listAcceptances()).toEqual([])
+})
+
+it('leaves a suppression of the same name alone', async () => {
+  const suppression = {
+    name: 'change-work',
+    created: 1,
+    by: 'bob',
+    selector: { kind: 'pattern', check: 'ntp' },
+  }
+  await store.handle.redis.hset(getAcceptancesKey(), suppression.name, JSON.stringify(suppression))
+  await begin({ expect: ['check-bgp'] })
+  expect((await listAcceptances()).map(({ name }) => name)).toEqual(['change-work', 'change-work.2'])
+  await removeChange(deps, (await list())[0])
+  expect(await listAcceptances()).toEqual([suppression])
 })

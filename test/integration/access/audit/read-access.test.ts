@@ -57,6 +57,12 @@ it("refuses show audit to a read-only user of the console's terminal", async () 
 
 it('a client that is not known to be a local administrator cannot run the internal queries', () => {
   const policy = new AuditAccessPolicy(resolvePaths('/nonexistent'), () => undefined)
-  for (const question of ['continuous-checks', 'edit-baseline', 'evaluate-change', 'outage-cause'])
+  for (const question of [
+    'continuous-checks',
+    'edit-baseline',
+    'evaluate-change',
+    'declared-addresses',
+    'outage-cause',
+  ])
     expect(() => policy.requireAccess({ question, args: {} }, new Socket()), question).toThrow(question)
 })

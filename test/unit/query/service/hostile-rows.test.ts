@@ -49,7 +49,7 @@ function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReade
 /** The queries that need neither history nor statistics. */
 const queryNames = [...queryHandlers.keys()].filter(
   (name) =>
-    !/^((key-)?changes|events|.*-(history|series)|diff|evaluate-change|past|retention|interface-(stats|rates)|notifications)$/.test(
+    !/^((key-)?changes|events|.*-(history|series)|diff|evaluate-change|declared-addresses|past|retention|interface-(stats|rates)|notifications)$/.test(
       name,
     ),
 )
