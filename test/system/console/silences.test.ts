@@ -49,13 +49,18 @@ it('lists an acceptance beside the silence of a rule, counts both, and undoes th
   const master = await consoles.cluster.master()
   const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out
   await master.services.start('netq-notifier')
+  const countInEffect = async () => JSON.parse(await netq('status json')).inEffect
+  const before = await countInEffect()
   consoles.startAgent('spine01', sensorsTable, [FAILED_PSU])
   await netq(
     'add tca event_id TCA_SENSOR_STATE tca_name psu scope spine01 severity error suppress_until 3600',
   )
-  const listAlerts = async () => JSON.parse(await netq('spine01 show alerts firing json')).alerts
-  const countInEffect = async () => JSON.parse(await netq('status json')).inEffect
-  await until('an alert fires', async () => (await listAlerts()).length > 0)
+  // The check of the sensors raises an alert of its own.
+  const listAlerts = async () =>
+    JSON.parse(await netq('spine01 show alerts firing json')).alerts.filter(
+      ({ conditions }) => conditions[0].name === 'psu',
+    )
+  await until('the breach is a silenced alert', async () => (await listAlerts())[0]?.silenced === true)
   const [{ id }] = await listAlerts()
   const { page, errors } = await consoles.openLoggedIn(master)
   await page.goto(`/alerts/${id}`)
@@ -65,7 +70,7 @@ it('lists an acceptance beside the silence of a rule, counts both, and undoes th
   await accepting.getByLabel('Reason').fill('PSU on order')
   await accepting.getByRole('button', { name: `Accept alert ${id}` }).click()
   await accepting.getByText('Done', { exact: true }).waitFor()
-  expect(await countInEffect()).toEqual({ acknowledgments: 0, silences: 1, acceptances: 1 })
+  expect(await countInEffect()).toEqual({ ...before, silences: before.silences + 1, acceptances: 1 })
 
   await page.goto('/overview')
   const counts = page.getByRole('list', { name: 'In effect' })
@@ -84,9 +89,9 @@ it('lists an acceptance beside the silence of a rule, counts both, and undoes th
   await ofRule.getByRole('button', { name: 'End silence' }).click()
   await silences.getByRole('button', { name: /^End silence-/ }).click()
   await ofRule.waitFor({ state: 'detached' })
-  expect(await countInEffect()).toEqual({ acknowledgments: 0, silences: 0, acceptances: 0 })
+  expect(await countInEffect()).toEqual(before)
   expect(JSON.parse(await netq('show threshold psu json')).tca).toMatchObject([{ suppressUntil: null }])
-  await until('the fault alerts again', async () => (await listAlerts()).length > 0)
+  await until('the breach is sent', async () => (await listAlerts())[0]?.silenced === false)
   expect(errors).toEqual([])
 })
 

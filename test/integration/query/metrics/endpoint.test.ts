@@ -10,6 +10,7 @@ import type { TokenScope } from '../../../../src/settings/api-tokens/scopes.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
+import { buildAlertAcceptance } from '../../../support/acceptances.ts'
 import { connect } from '../../../support/connection.ts'
 import { MetricsNetwork } from '../../../support/metrics-network.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -270,6 +271,16 @@ it('counts the open alerts by state, and drops a resolved one', async () => {
     'netq_alerts{state="firing",severity="error"} 0',
     'netq_alerts{state="acknowledged",severity="error"} 1',
   ])
+})
+
+it('counts the active silences and the acceptances', async () => {
+  const { keys } = reader
+  expect(await scrape(/^netq_(silences|acceptances)/)).toEqual(['netq_silences 0', 'netq_acceptances 0'])
+  const silences = ['2001', '2099'].map((year) => ({ name: year, until: `${year}-01-01T00:00:00Z` }))
+  await store.admin.hset(keys.settings, 'text', JSON.stringify({ 'notifier-silences': silences }))
+  const acceptance = { ...buildAlertAcceptance('1'), created: Date.now() }
+  await store.admin.hset(keys.control('acceptances'), acceptance.name, JSON.stringify(acceptance))
+  expect(await scrape(/^netq_(silences|acceptances)/)).toEqual(['netq_silences 1', 'netq_acceptances 1'])
 })
 
 it('with role=master, a replica exports only the freshness of its state', async () => {
