@@ -77,7 +77,9 @@ async function storeChange(
     const change = changeSetting.schema.parse({ ...draft, time: await awaitMasterTime(deps) })
     const existing = await readNamedRecord(await openLocalStore(deps), changeSetting, name)
     if (existing && !existing.report) {
-      if (isDeepStrictEqual(listOptions(existing), listOptions(change)))
+      // An interrupted `end` may have appended patterns, and its job starts over.
+      const begun = { ...existing, expect: existing.expect.slice(0, change.expect.length) }
+      if (isDeepStrictEqual(listOptions(begun), listOptions(change)))
         return { change: existing, isNew: false }
       throw new ApiError(apiErrors.create('change-open', { name }))
     }

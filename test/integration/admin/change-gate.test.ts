@@ -109,6 +109,7 @@ it('accepts further patterns with the first request to end', async () => {
   await begin({ expect: ['check-bgp'] })
   const reply = await endChange(deps, { name: 'work', expect: ['route:10.1.*'] }, caller)
   expect(reply.state).toBe('settling')
+  expect(await begin({ expect: ['check-bgp'] })).toMatchObject([{ code: 'change-already-open' }])
   expect(await listAcceptances()).toMatchObject([{ selector: { expect: ['check-bgp', 'route:10.1.*'] } }])
 })
 
