@@ -36,7 +36,7 @@ export async function readAcceptanceUses(store: StoreHandle, now: number): Promi
   })
 }
 
-/** The notifier and the baseline follow a new acceptance of an alert, a loss or a removal within a short time. */
+/** The notifier and the baseline soon follow a new acceptance of an alert, a loss or a removal. */
 function mayCoverMore({ selector: { kind }, findings, created }: Acceptance, now: number): boolean {
   if (kind === 'alert' || kind === 'loss' || kind === 'removal')
     return now - created < BASELINE_QUERY_TIMEOUT_MS
