@@ -72,7 +72,7 @@ it.each([
   ['rules:\n  a:\n    from: a', 2, 'needs `reach`, `never` or `anycast`'],
   ['rules:\n  a:\n    never: b', 2, 'needs `from`'],
   ['rules:\n  a:\n    from: a\n    reach: b\n    never: c', 5, 'write two rules'],
-  ['rules:\n  a:\n    from: a\n    reach: b\n    vlan: 443', 5, 'unknown key `vlan`'],
+  ['rules:\n  a:\n    from: a\n    reach: b\n    vxlan: 443', 5, 'unknown key `vxlan`'],
   ['rules:\n  a:\n    from: a\n    anycast: 10.0.0.1', 3, 'has no `from`'],
   ['rules:\n  a:\n    anycast:\n      - 10.0.0.1\n      - leaf01', 5, '`leaf01` is not an address'],
   ['rules:\n  a: {anycast: 10.0.0.1}\n  a: {anycast: 10.0.0.2}', 3, 'already set above'],

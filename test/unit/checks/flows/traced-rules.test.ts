@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { parseIntentFile } from '../../../../src/admin/uploads/intent-file.ts'
 import { formatIntentFile } from '../../../../src/settings/intent/format.ts'
+import { toTraceRule } from '../../../../src/settings/validations/saved-trace.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { ask, compareNetworks, listFlows, parseRule, watchFlows } from '../../../support/query/flows.ts'
@@ -162,6 +163,42 @@ describe('a rule for a Kubernetes service', () => {
     pipeline.tables.push('kube-service')
     await pipeline.report(dropping()).run(120)
     expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*node1/)])
+  })
+})
+
+describe('a scheduled trace', () => {
+  const toRules = (args) => [toTraceRule({ name: 'db', created: 1, args: { source: 'server01', ...args } })]
+  const TO_MAC = { mac: MAC, '1-4096': '10' }
+  const SENDER = getMac(overlay(), 'server01', 'eth1')
+  const misleadReplies = () =>
+    overlay()
+      .drop('mac', ({ hostname, row }) => hostname === 'leaf02' && row.macAddress === SENDER)
+      .learned('leaf02', SENDER, 'swp1')
+
+  it.each([
+    [TO_MAC, 'delivered', misleadReplies],
+    [{ ...TO_MAC, bidir: true }, 'dropped', misleadReplies],
+    [{ ...TO_MAC, bidir: true }, 'delivered', overlay],
+    [{ ...TO_MAC, source: SENDER }, 'dropped', withoutVlan],
+    [{ ...TO_MAC, source: '172.16.10.101' }, 'delivered', overlay],
+    [{ ip: '172.16.10.102', source: SENDER }, 'delivered', overlay],
+    [{ ip: '172.16.10.102', source: '02:00:00:00:99:99' }, 'unknown', overlay],
+    [{ target: 'default/web:http' }, 'delivered', () => createKubeNetwork()],
+    [{ target: 'default/web:http', bidir: true }, 'delivered', () => createKubeNetwork()],
+    [{ target: 'default/web:http', 'dst-port': '81' }, 'dropped', () => createKubeNetwork()],
+  ])('with %j is %s', async (args, state, create) =>
+    expect(await listFlows(create(), toRules(args))).toContainEqual(
+      expect.stringMatching(`^trace/db ${state}: `),
+    ),
+  )
+
+  it('to a MAC address shares one page with the lost pings', async () => {
+    const pipeline = await watchFlows(await overlay().learn(), toRules(TO_MAC))
+    await pipeline.report(withoutVlan()).run(120)
+    expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL /)])
+    expect([...pipeline.recorder.getState().outages.values()]).toMatchObject([
+      { flows: [{ names: ['trace/db'] }] },
+    ])
   })
 })
 
