@@ -45,10 +45,13 @@ export function planTraces(
   )
   // A node is listed once for each IP version, and a host without an agent for each of its gateways.
   const senders = [...Map.groupBy(all, ({ from }) => from).values()].map(([first]) => first!)
-  const pairs = senders.values().flatMap((sender) => rule.targets.map((target) => ({ sender, target })))
+  const pairs = senders
+    .values()
+    .flatMap((sender) => rule.targets.map((target) => ({ sender, target })))
+    .take(MAX_TRACES_PER_RULE)
   const traces: RuleTrace[] = []
   const gaps: RuleGap[] = []
-  for (const { sender, target } of pairs.take(MAX_TRACES_PER_RULE)) {
+  for (const { sender, target } of pairs) {
     const planned =
       rule.vlan === undefined
         ? planServiceTrace(network, declared, sender, target)
