@@ -139,6 +139,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'file names',
     literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/', '/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
   },
+  'src/store/migrations/silences.ts': {
+    why: 'comments of earlier releases',
+    literals: ['/^until netq change end ([\\w.-]{1,64})$/'],
+  },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/connection.ts': {
     why: 'Node and ioredis',

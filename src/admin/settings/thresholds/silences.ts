@@ -17,7 +17,7 @@ import { buildGuard } from '../framework/guard.ts'
 import { EditConflictError, type EditContext, type PlanContext } from '../framework/section.ts'
 import { buildPlannedSections, notifierSection, toNotifierWrites } from '../notifier/section.ts'
 
-/** Returns a context whose write also replaces the rule's silence. 0 seconds end it, and undefined keeps it. */
+/** Returns a context whose write also replaces the rule's silence. 0 ends it, and undefined keeps it. */
 export function withSuppression(
   context: EditContext,
   name: string,
