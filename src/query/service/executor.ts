@@ -53,6 +53,7 @@ import {
   readValidations,
 } from '../../store/settings/read.ts'
 import { readApiToken } from '../../store/settings/tokens.ts'
+import { executeRemovalEdit } from '../change-gate/removal-edit.ts'
 import { executeBaselineEdit } from '../checks/baseline-handler.ts'
 import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
@@ -165,6 +166,8 @@ export class QueryExecutor {
       if (sources.lease) await lease.take()
       if (request.question === CONTINUOUS_CHECKS_QUERY)
         return await executeContinuousQuery(this.checkMonitor, request, sources, Date.now())
+      if (request.question === EDIT_BASELINE_QUERY && 'change' in request.args)
+        return await executeRemovalEdit(request, sources, Date.now())
       if (request.question === EDIT_BASELINE_QUERY)
         return await executeBaselineEdit(request, sources, Date.now())
       // Until it needs the model, a query leaves it to the polls.
