@@ -323,7 +323,7 @@ describe('notifier in a cluster', () => {
     ])
   })
 
-  test('reports a write outage and its recovery once from the master', { timeout: 240_000 }, async () => {
+  test('reports a write outage and its recovery once from the master', async () => {
     await startCluster()
     await addWebhook('ts01')
     await waitForBaseline(cluster.addresses)
