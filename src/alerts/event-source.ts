@@ -15,6 +15,7 @@ import { linkTable } from '../tables/link/link.ts'
 import { lldpTable } from '../tables/link/lldp.ts'
 import type { AlertStore } from './alert-store.ts'
 import { isLasting, isProblem, isStillFailing, toBounce, toEventCondition } from './event-conditions.ts'
+import { listRenumberedSensors, recallRemovedPart } from './removed-sensors.ts'
 
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
@@ -94,7 +95,9 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       const page = await this.reader.read(store.log, this.cursor)
       for (const entry of page.entries) {
         const changes = extractChanges(entry).map(({ change }) => change)
-        for (const change of changes) this.apply(change, getEntryTime(entry))
+        for (const change of changes)
+          this.apply(recallRemovedPart(change, this.active.values()), getEntryTime(entry))
+        for (const { key } of listRenumberedSensors(changes, this.active.values())) this.delete(key)
         this.followRemovals(entry, changes)
         this.cursor = entry.id
       }

@@ -53,6 +53,9 @@ const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
   bad: 'ERROR',
 }
 
+/** True for the types of sensor whose removal is no repair. */
+export const isReplaceablePart = (type: unknown): boolean => type === 'psu' || type === 'fan'
+
 /** Reports state changes, e.g. `SENSORS: leaf01 fan fan1: state changed from ok to absent`. */
 function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
@@ -67,8 +70,9 @@ function toSensorEvent(change: TableChange): EventDraft | undefined {
   const description = formatFieldForEvent(row, 'description')
   const sensor = `${kind} ${name}${description ? ` (${description})` : ''}`
   const event = createEventBuilder(type, `SENSORS: ${truncatePrintable(change.hostname)} ${sensor}`, name)
-  const wasOk = previous === 'ok'
-  if (!change.after) return event(wasOk ? 'WARNING' : 'INFO', `is gone; its state was ${previous}`, !wasOk)
+  // A supply is unplugged, and so fails, before it is pulled. A slot that was `absent` may always have been.
+  const isLoss = previous === 'ok' || (isReplaceablePart(kind) && previous !== 'absent')
+  if (!change.after) return event(isLoss ? 'WARNING' : 'INFO', `is gone; its state was ${previous}`, !isLoss)
   const state = getFieldChange(change, 'state')
   if (!state) return undefined
   const message = formatFieldForEvent(change.after, 'message')
