@@ -108,13 +108,15 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
       ),
     ),
   )
-  const findings = [
+  const failures = [
     ...describeAlerts(open),
     ...describeNames(
       failed.filter((check) => listAlertsOfCheck(check, listing).length === 0),
       'check',
       'failed',
     ),
+  ]
+  const otherFindings = [
     ...describeNames(
       rotten.filter((hostname) => !silent.has(hostname)),
       'agent',
@@ -128,6 +130,7 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
     ...describeNames(waiting, 'agent', 'waiting'),
     ...describeNames(undecided, 'check', 'with unknown results'),
   ]
+  const findings = [...failures, ...otherFindings]
 
   const outdated = [alerts, agents].find(isOutdated)
   if (outdated) {
@@ -157,27 +160,35 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
     findings,
     doubts,
   })
-  const inNetwork = open.filter(({ conditions }) => conditions.length === 0 || conditions.some(isAboutNode))
+  const counted = open.filter((alert) => !isInformation(alert))
+  const inNetwork = counted.filter(
+    ({ conditions }) => conditions.length === 0 || conditions.some(isAboutNode),
+  )
   const hasSevereAlert = inNetwork.some((alert) => isFiring(alert) && isSevere(alert))
   const acceptedAgents = checks.find(({ check }) => check === 'agents')?.accepted ?? 0
   if (
     hasSevereAlert ||
     agents.data.agents.filter(({ status }) => status === 'Rotten').length > acceptedAgents ||
-    failed.some((check) => !isMinorFailure(check, open))
+    failed.some((check) => listAlertsOfCheck(check, open).some(isSevere))
   )
     return toVerdict('bad', `The network ${has} faults`)
   if (blockers.length > 0) return toVerdict('unknown', 'Network status unknown')
-  if (inNetwork.length > 0) return toVerdict('warning', `The network ${has} warnings`)
-  if (open.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
-  if (findings.length + gaps.length + notSetUp.length > 0)
+  const isInformational = (check: string) => {
+    const raised = listAlertsOfCheck(check, open)
+    return raised.length > 0 && raised.every(isInformation)
+  }
+  if (inNetwork.length > 0 || !failed.every(isInformational))
+    return toVerdict('warning', `The network ${has} warnings`)
+  if (counted.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
+  if (otherFindings.length + gaps.length + notSetUp.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
   // A check passes beside ports that a healthy network can leave unverified.
   const unverified = checks.flatMap((one) => (one.unknown > 0 ? one.check : []))
   return {
     ...toVerdict('good', `The network ${is} healthy${isModelOnly ? ', by the model alone' : ''}`),
     findings: [
-      'No alerts',
-      `${pluralize(checks.length, 'check')} passed`,
+      ...(open.length > 0 ? failures : ['No alerts']),
+      `${pluralize(checks.length - failed.length, 'check')} passed`,
       ...describeNames(
         checks.flatMap((one) => (one.accepted ? one.check : [])),
         'check',
@@ -190,11 +201,8 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
   }
 }
 
-/** Only its alerts tell how much a failed check matters. Without one, it counts as a fault. */
-function isMinorFailure(check: string, open: readonly ApiAlert[]): boolean {
-  const raised = listAlertsOfCheck(check, open)
-  return raised.length > 0 && !raised.some(isSevere)
-}
+/** Such an alert is listed, but changes no verdict. Nor do the failures that it reports. */
+const isInformation = ({ severity }: ApiAlert): boolean => severity === 'INFO'
 
 function describeAlerts(open: readonly ApiAlert[]): string[] {
   const firing = open.filter(isFiring).length

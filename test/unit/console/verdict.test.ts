@@ -64,11 +64,11 @@ test.each([
 test.each<[string, Partial<VerdictInputs>, string]>([
   ['bad', withAlert({}), '1 alert firing'],
   ['bad', withAlert({ state: 'acknowledged' }), '1 alert firing (1 acknowledged)'],
-  ['bad', withEvaluation({ checks: [toResult('bgp', 'failed')] }), '1 check failed: bgp'],
+  ['warning', withEvaluation({ checks: [toResult('bgp', 'failed')] }), '1 check failed: bgp'],
   ['bad', { agents: pollAgents('Fresh', 'Rotten') }, '1 agent rotten: leaf02'],
   ['bad', { agents: pollAgents(...Array(6).fill('Rotten')) }, 'leaf04 and 2 more'],
   ['warning', withAlert({ severity: 'WARNING' }), '1 alert firing'],
-  ['warning', withAlert({ severity: 'INFO', state: 'acknowledged' }), '1 acknowledged'],
+  ['good', withAlert({ severity: 'INFO', state: 'acknowledged' }), '1 acknowledged'],
   ['warning', withAlert({ state: 'pending' }), '1 alert pending'],
   ['unknown', { agents: pollAgents('Fresh', 'Waiting') }, '1 agent waiting: leaf02'],
   ['unknown', { agents: pollAgents() }, 'No agent has reported'],
@@ -117,14 +117,21 @@ test('the overview leaves to the alerts what they account for, and names the res
   expect(listFindings('resolved')).toEqual(['2 checks failed: mtu, bgp', '2 agents rotten: leaf01, leaf02'])
 })
 
-test('a failed check is a warning only if its alerts are', () => {
-  const alerts = [createAlert({ severity: 'WARNING', conditions: [createCondition({ name: 'ntp' })] })]
-  const getLevel = (...failed: string[]) => {
-    const evaluation = createEvaluation({ checks: failed.map((check) => toResult(check, 'failed')) })
-    return evaluate({ alerts: pollAlerts({ alerts, evaluation }) }).level
-  }
-  expect([getLevel('ntp'), getLevel('ntp', 'bgp')]).toEqual(['warning', 'bad'])
-})
+test.each([
+  ['ERROR', ['bad', 'bad']],
+  ['WARNING', ['warning', 'warning']],
+  ['INFO', ['good', 'warning']],
+] as const)(
+  'a failed check counts as its %s alert does, and is never good without one',
+  (severity, levels) => {
+    const alerts = [createAlert({ severity, conditions: [createCondition({ name: 'ntp' })] })]
+    const getLevel = (...failed: string[]) => {
+      const evaluation = createEvaluation({ checks: failed.map((check) => toResult(check, 'failed')) })
+      return evaluate({ alerts: pollAlerts({ alerts, evaluation }) }).level
+    }
+    expect([getLevel('ntp'), getLevel('ntp', 'bgp')]).toEqual(levels)
+  },
+)
 
 test('a gap on one host makes the results incomplete, not unknown', () => {
   expect(evaluate(withNote('unreadable'))).toMatchObject({
@@ -151,7 +158,7 @@ test('an earlier time is healthy only once check all has confirmed it', () => {
   const polls = [{ ageMs: 0 }, { error, ageMs: 0 }, toChecks('failed'), toChecks('passed')]
   expect(polls.map((pastChecks) => evaluate({ alerts, pastChecks }).headline)).toEqual([
     ...['Network status unknown', 'Network status unknown'],
-    ...['The network had faults', 'The network was healthy'],
+    ...['The network had warnings', 'The network was healthy'],
   ])
 })
 
