@@ -230,7 +230,7 @@ export const bgpCheck: CheckDefinition = {
         // Vendors' defaults differ, and both ends use the lower one.
         if (negotiated === configured || snapshot.isPolled(hostname)) return undefined
         if (hasPolledPeer(row, snapshot)) return undefined
-        return `Hold time mismatch (${configured}, ${negotiated})`
+        return { reason: `Hold time mismatch (${configured}, ${negotiated})`, isHarmless: true }
       },
     ),
     createUniquenessTest('Router ID', { ...DETAILS, fields: ['routerId'] }, ({ routerId, vrf }) =>

@@ -80,7 +80,10 @@ export const monitoringCoverageCheck: CheckDefinition = {
       createEvaluator: (snapshot) => (hostname) => {
         const { status } = snapshot.getLiveness(hostname)!
         const since = snapshot.getLastHeartbeat(hostname)
-        const finding = { ...toFinding(snapshot.describeLiveness(hostname)), ...(since ? { since } : {}) }
+        const reason = snapshot.describeLiveness(hostname)
+        // As in `check agents`, a Waiting agent is not at fault.
+        const problem = status === 'Rotten' ? reason : { unknown: reason }
+        const finding = { ...toFinding(problem), ...(since ? { since } : {}) }
         return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },

@@ -74,6 +74,8 @@ export interface CheckResult {
   /** Failures that do not count toward the verdict. */
   readonly suppressed: readonly SuppressedFailure[]
   readonly accepted: readonly AcceptedFailure[]
+  /** Harmless findings, which fail nothing and raise no alert. */
+  readonly notes: readonly CheckFinding[]
   readonly unknown: readonly CheckFinding[]
   /** Like `unknown`, but with one entry per test instead of deduplicated. */
   readonly unknownByTest: readonly CheckFinding[]
@@ -110,6 +112,7 @@ export function* evaluateTests(
   const failed: CheckFinding[] = []
   const suppressed: SuppressedFailure[] = []
   const accepted: AcceptedFailure[] = []
+  const notes: CheckFinding[] = []
   const unknownByTest: CheckFinding[] = []
   const undecided: CheckFinding[] = []
   const skippedHosts = new Set<string>()
@@ -159,6 +162,10 @@ export function* evaluateTests(
       const extra = limit && reason === undefined ? toFinding(toLimitProblem(limit)) : remainder
       for (const testFinding of extra ? [...outcome.findings, extra] : outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
+        if (finding.isHarmless) {
+          notes.push(finding)
+          continue
+        }
         const isFailure = finding.verdict === 'failed'
         const acceptance = isFailure ? findAcceptance(finding, number, snapshot) : undefined
         if (acceptance && 'alertId' in acceptance) accepted.push({ ...finding, ...acceptance })
@@ -200,6 +207,7 @@ export function* evaluateTests(
     failed,
     suppressed,
     accepted,
+    notes,
     unknown,
     unknownByTest,
     lacksInput,

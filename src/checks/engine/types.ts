@@ -25,8 +25,13 @@ export interface TestFinding {
    * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
    */
   readonly isAdvisory?: true
-  /** Set on a failure that loses no traffic, and that many networks have by design. It raises no alert. */
+  /**
+   * Makes a failure a note, which is only listed: it loses no traffic and many networks have it by design, or
+   * another failure has its effects.
+   */
   readonly isHarmless?: true
+  /** Set on the note for a port that seems unused, but may have had a link before this model began. */
+  readonly isUnusedPort?: true
   /** Set on an unknown item that waits for the next poll of a device. The monitor repeats the test. */
   readonly isPending?: true
   /**

@@ -40,13 +40,12 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
 
 /** The exceptions, keyed by check and test. `null` raises no condition. */
 export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, ConditionClass | null>>>> = {
-  // Both ends use the lower hold time.
-  bgp: { 'Hold Time': null, 'Stale-path Time': SESSION_WARNING },
+  bgp: { 'Stale-path Time': SESSION_WARNING },
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
   interfaces: { Autoneg: LINK_WARNING },
   reachability: { 'Lossy Links': LINK_ERROR },
   coverage: {
-    // `agents` reports a Rotten agent, and a Waiting one is not at fault.
+    // It repeats the failures of `agents`, whose alerts report them.
     'Agents Heard': null,
     'Far Ends': { scope: 'local', severity: 'INFO' },
   },
@@ -57,12 +56,8 @@ const PROTOCOL_TABLES = new Set(
   [...ROUTING_PROTOCOL_TABLES, bfdTable, evpnTable, clagTable].map(({ name }) => getTableTitle(name)),
 )
 
-/** Returns undefined for a failure that raises no alert. */
-export function classifyFailure(
-  check: string,
-  { test, about, isHarmless }: CheckFinding,
-): ConditionClass | undefined {
-  if (isHarmless) return undefined
+/** Returns undefined for a failure that another check's condition stands for. */
+export function classifyFailure(check: string, { test, about }: CheckFinding): ConditionClass | undefined {
   const exception = CLASS_BY_TEST[check]?.[test]
   if (exception !== undefined) return exception ?? undefined
   if (check === 'coverage' && PROTOCOL_TABLES.has(about.table ?? '')) return SESSION_WARNING

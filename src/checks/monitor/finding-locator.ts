@@ -1,5 +1,4 @@
 import { containsSubnet, parsePrefix } from '../../base/text/net/ip.ts'
-import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/expectations/routing-ports.ts'
 import { preferAccepted } from '../../network/state/address-claims.ts'
@@ -17,17 +16,10 @@ import { diagnosePort } from './finding-diagnosis.ts'
 /** Finds the link that a finding concerns, also after it has failed. */
 export class FindingLocator {
   private readonly neighbors: NeighborMemory
-  private readonly links: LinkMemory
   private owners: ReadonlyMap<string, readonly StoredRow[]> | undefined
 
   constructor(snapshot: NetworkState) {
     this.neighbors = NeighborMemory.of(snapshot)
-    this.links = LinkMemory.of(snapshot)
-  }
-
-  /** Returns false for a port that was never seen up or with a neighbor. */
-  hasHadLink({ hostname, about: { interface: port = '' } }: CheckFinding): boolean {
-    return this.links.hasBeenUp(hostname, port) || this.neighbors.getNeighbors(hostname).has(port)
   }
 
   /** Returns the interface that a finding concerns and the node behind it, as far as they are known. */

@@ -42,7 +42,7 @@ interface Item {
 export function buildTestReport(
   check: string,
   test: string,
-  { failed, unknownByTest, undecided: doubtful }: CheckResult,
+  { failed, notes, unknownByTest, undecided: doubtful }: CheckResult,
   snapshot: NetworkState,
   peers: FindingLocator,
   isSuppressed: (finding: CheckFinding) => boolean = () => false,
@@ -51,7 +51,8 @@ export function buildTestReport(
   const toItem = (finding: CheckFinding) => identifyItem(check, finding)
   const findings = new Map<string, CheckFinding[]>()
   const conditions = new Map<string, AlertCondition>()
-  const undecided: Item[] = doubtful.map(toItem)
+  // The history of a port may be older than this model, so a port that seems unused clears nothing.
+  const undecided: Item[] = [...doubtful, ...notes.filter((note) => note.isUnusedPort)].map(toItem)
   const limits = unknownByTest.filter(isCutShort)
   let omitted: CheckFinding | undefined
   // An unknown finding has parts for the paths that ought to be verified.
@@ -59,13 +60,11 @@ export function buildTestReport(
   for (const finding of [...failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0)), ...unverified]) {
     const classification = classifyFailure(check, finding)
     if (!classification) continue
-    // The history of a port may be older than this model, so its silence clears nothing.
-    const isUnused = check === 'interfaces' && test === 'Carrier' && !peers.hasHadLink(finding)
     // Without a time to rank it by, a failure beyond the limit may be the newest.
     const mayHide = finding.since === undefined && classification.severity !== 'INFO'
-    if (isUnused || (conditions.size === MAX_CONDITIONS_PER_TEST && !finding.listParts)) {
+    if (conditions.size === MAX_CONDITIONS_PER_TEST && !finding.listParts) {
       undecided.push(toItem(finding))
-      if (!isUnused && mayHide) omitted ??= finding
+      if (mayHide) omitted ??= finding
       continue
     }
     const parts = finding.listParts?.() ?? [

@@ -1,4 +1,4 @@
-import { type CheckFinding, isAdvisory, isCutShort } from '../../checks/engine/evaluate.ts'
+import { type CheckFinding, isAdvisory, isCutShort, toFindingKey } from '../../checks/engine/evaluate.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { DeclaredRemovals } from '../../network/expectations/declared-removals.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
@@ -28,7 +28,7 @@ export async function addFailures(context: GateContext): Promise<void> {
   const { scope, report, before } = context
   const { expect } = scope.change
   const addresses = await readDeclaredAddresses(before, expect)
-  const { checks, run, changes } = await compareChecks(context)
+  const { checks, run, changes, oldNotes } = await compareChecks(context)
   const removals = new DeclaredRemovals(run.snapshot, { expect, addresses })
   const findExcuse = (subject: FindingSubject, finding: CheckFinding) =>
     scope.findExcuse(subject) ?? (removals.explainsAll(finding) ? REMOVAL_NOTE : undefined)
@@ -56,11 +56,16 @@ export async function addFailures(context: GateContext): Promise<void> {
         what: '',
         detail: 'could not be loaded',
       })
+    for (const note of run.results[i]!.notes)
+      if (!oldNotes.has(identifyNote(note)))
+        report.add(toSection(check), 'noted', toSubject(check, note), 'harmless')
     for (const finding of run.results[i]!.unknown)
       if (!listed.has(finding) && !isAdvisory(finding) && isWorthListing(finding))
         report.add(toSection(check), 'noted', toSubject(check, finding), `unknown ${PREEXISTING_NOTE}`)
   }
 }
+
+const identifyNote = (note: CheckFinding) => `${note.test}\t${toFindingKey(note)}`
 
 const toSection = (check: string) => (check === 'redundancy' ? 'redundancy' : 'failures')
 
@@ -84,13 +89,12 @@ async function compareChecks(context: GateContext) {
     ALL_CHECKS.filter(({ target }) => target === undefined),
     sources,
   )
-  const listChanges = prepareComparison(
-    checks,
-    await runChecks(checks, { args: {} }, { ...sources, store: before }, range.from),
-  )
+  const earlier = await runChecks(checks, { args: {} }, { ...sources, store: before }, range.from)
+  const listChanges = prepareComparison(checks, earlier)
+  const oldNotes = new Set(earlier.results.flatMap(({ notes }) => notes.map(identifyNote)))
   await advanceModel(model, context)
   const run = await runChecks(checks, { args: {} }, { ...sources, store: range.store }, range.to)
-  return { checks, run, changes: listChanges(run) }
+  return { checks, run, changes: listChanges(run), oldNotes }
 }
 
 async function advanceModel(model: NetworkModel, { range }: GateContext): Promise<void> {

@@ -123,7 +123,7 @@ function renderFindingsReport(
   warnings: readonly QueryWarning[],
 ): BlockContent {
   const { at } = snapshot
-  const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
+  const { counts, failed, suppressed, accepted, notes, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
@@ -136,6 +136,7 @@ function renderFindingsReport(
     sections.push({ title: 'Suppressed', ...toFindingsTable(check, suppressed, SUPPRESSED_BY_COLUMN) })
   if (accepted.length > 0)
     sections.push({ title: 'Accepted', ...toFindingsTable(check, accepted, ALERT_COLUMN) })
+  if (notes.length > 0) sections.push({ title: 'Notes', ...toFindingsTable(check, notes, lastChanged) })
   if (unknown.length > 0)
     sections.push({ title: 'Not checked', ...toFindingsTable(check, unknown, lastChanged) })
   if (listed && listed.total > 0) sections.push(toListingTable(check.listing!, listed))
@@ -225,6 +226,7 @@ function toReportJson({ check, result, explanation, comparison, listed }: CheckR
     ...(comparison && { against: comparison.records }),
     ...(suppressedNodes.length > 0 && { suppressedNodes }),
     ...(acceptedNodes.length > 0 && { acceptedNodes }),
+    ...(result.notes.length > 0 && { notedNodes: result.notes.map(toRecord) }),
     unknownNodes: result.unknown.map(toRecord),
     summary: Object.fromEntries(check.summary.map(([, key, counter]) => [key, result.counts[counter]])),
     tests: result.tests,
@@ -269,6 +271,10 @@ function describeRecords(check: CheckDefinition): ResultSchema {
           listFindingColumns(check.columns, ALERT_COLUMN.column),
         ),
         description: 'Failures whose alert was accepted; absent if none',
+      },
+      notedNodes: {
+        ...createListSchema(fields, listFindingColumns(check.columns, LAST_CHANGED)),
+        description: 'Harmless findings, which do not fail the check; absent if none',
       },
       unknownNodes: createListSchema(fields, listFindingColumns(check.columns, LAST_CHANGED)),
       ...(check.listing && {

@@ -55,7 +55,13 @@ export function formatCheckJunit({
 const labelAll = (findings: readonly CheckFinding[], label: string, verdict: JunitCase['verdict']) =>
   findings.map((finding): LabeledFinding => ({ finding, label, verdict }))
 
-const labelFindings = ({ failed, unknownByTest, suppressed, accepted }: CheckResult): LabeledFinding[] => [
+const labelFindings = ({
+  failed,
+  unknownByTest,
+  suppressed,
+  accepted,
+  notes,
+}: CheckResult): LabeledFinding[] => [
   ...labelAll(failed, 'failed', 'failed'),
   ...labelAll(
     unknownByTest.filter((finding) => !isAdvisory(finding)),
@@ -65,6 +71,7 @@ const labelFindings = ({ failed, unknownByTest, suppressed, accepted }: CheckRes
   ...labelAll(unknownByTest.filter(isAdvisory), 'not checked', 'skipped'),
   ...labelAll(suppressed, 'suppressed', 'passed'),
   ...labelAll(accepted, 'accepted', 'passed'),
+  ...labelAll(notes, 'note', 'passed'),
 ]
 
 /** What was failing or unknown already does not fail the comparison, but has not passed either. */
@@ -77,7 +84,11 @@ function labelChanges(check: string, result: CheckResult, { changes }: CheckComp
     })
   const listed = new Set(labeled.map(({ finding }) => finding))
   const unknown = result.unknownByTest.filter((finding) => !listed.has(finding))
-  return [...labeled, ...labelAll(unknown, 'not checked', 'skipped')]
+  return [
+    ...labeled,
+    ...labelAll(unknown, 'not checked', 'skipped'),
+    ...labelAll(result.notes, 'note', 'passed'),
+  ]
 }
 
 function toCase(

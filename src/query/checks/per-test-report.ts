@@ -1,6 +1,6 @@
 /**
  * The per-test output format of NetQ 2.4 and later. Scripts look for `passed` in it, so unknown findings are
- * listed as unverified and do not pass.
+ * listed as unverified and do not pass. Notes are its warnings.
  */
 
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
@@ -15,9 +15,10 @@ export interface PerTestReportInput {
   readonly snapshot: NetworkState
 }
 
-function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReportInput) {
+function summarizeNodes({ result: { hostnames, failed, notes, counts }, snapshot }: PerTestReportInput) {
   const rotten = hostnames.filter((name) => (snapshot.getLiveness(name)?.status ?? 'Fresh') !== 'Fresh')
-  return { checked: counts.checkedNodes, total: hostnames.length, rotten, failed: listFindingHosts(failed) }
+  const hosts = { rotten, failed: listFindingHosts(failed), noted: listFindingHosts(notes) }
+  return { checked: counts.checkedNodes, total: hostnames.length, ...hosts }
 }
 
 const listItemCounts = ({ check, result }: PerTestReportInput) =>
@@ -32,24 +33,27 @@ export function formatPerTestReport(
   formatFindings: (findings: CheckFinding[]) => string,
 ) {
   const { check, result } = report
-  const { checked, total, rotten, failed } = summarizeNodes(report)
+  const { checked, total, rotten, failed, noted } = summarizeNodes(report)
   const nodes = {
     'Total nodes': total,
     'Checked nodes': checked,
     'Failed nodes': failed.length,
     'Rotten nodes': rotten.length,
-    'Warning nodes': 0,
+    'Warning nodes': noted.length,
   }
   const additional = listItemCounts(report)
   const tests = result.tests.map(({ name, verdict, failed, unknown }): [string, string] => {
-    if (verdict === 'failed') return [`${name} Test`, `0 warnings, ${pluralize(failed, 'error')}`]
+    const warnings = pluralize(filterByTest(name, result.notes).length, 'warning')
+    if (verdict === 'failed') return [`${name} Test`, `${warnings}, ${pluralize(failed, 'error')}`]
     return [`${name} Test`, unknown > 0 ? `unknown, ${unknown} unverified` : verdict]
   })
   const details = result.tests.flatMap(({ name }) => {
     const errors = filterByTest(name, result.failed)
+    const notes = filterByTest(name, result.notes)
     const unverified = filterByTest(name, result.unknownByTest)
     return [
       ...(errors.length > 0 ? [`${name} Test details:\n${formatFindings(errors)}`] : []),
+      ...(notes.length > 0 ? [`${name} Test warnings:\n${formatFindings(notes)}`] : []),
       ...(unverified.length > 0 ? [`${name} Test unverified:\n${formatFindings(unverified)}`] : []),
     ]
   })
@@ -69,14 +73,14 @@ function alignColons(lines: readonly (readonly [string, string | number])[]): st
 
 export function toPerTestJson(report: PerTestReportInput): object {
   const { check, result } = report
-  const { checked, total, rotten, failed } = summarizeNodes(report)
+  const { checked, total, rotten, failed, noted } = summarizeNodes(report)
   const tests = result.tests.map(({ name, verdict }) => [
     `${name} Test`,
     {
       passed: verdict === 'passed',
       enabled: verdict !== 'skipped',
       errors: filterByTest(name, result.failed).map(toNumberedRecord),
-      warnings: [],
+      warnings: filterByTest(name, result.notes).map(toNumberedRecord),
       unverified: filterByTest(name, result.unknownByTest).map(toNumberedRecord),
       suppressed_errors: filterByTest(name, [...result.suppressed, ...result.accepted]).map(toNumberedRecord),
       suppressed_warnings: [],
@@ -93,12 +97,12 @@ export function toPerTestJson(report: PerTestReportInput): object {
       total_cnt: total,
       rotten_node_cnt: rotten.length,
       failed_node_cnt: failed.length,
-      warn_node_cnt: 0,
+      warn_node_cnt: noted.length,
     },
     additional_summary: Object.fromEntries(itemCounts),
     failed_node_set: failed,
     rotten_node_set: rotten,
-    warn_node_set: [],
+    warn_node_set: noted,
   }
 }
 

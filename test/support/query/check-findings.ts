@@ -7,7 +7,11 @@ export async function listFindings(network: FakeNetwork, name: string, blueprint
   const request = { question: `check-${name}`, args: { json: true } } as const
   const sources = { blueprint: async () => blueprint }
   const { body } = await show(request, network.reader(), NOW, undefined, [], undefined, sources)
-  const { failedNodes, unknownNodes } = JSON.parse(body)
+  const { failedNodes, unknownNodes, notedNodes = [] } = JSON.parse(body)
   const format = ({ hostname, reason }: Record<string, string>) => `${hostname}: ${reason}`
-  return [...failedNodes.map(format), ...unknownNodes.map((finding: never) => `? ${format(finding)}`)]
+  return [
+    ...failedNodes.map(format),
+    ...unknownNodes.map((finding: never) => `? ${format(finding)}`),
+    ...notedNodes.map((finding: never) => `note ${format(finding)}`),
+  ]
 }

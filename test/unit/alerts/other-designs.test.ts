@@ -120,22 +120,26 @@ describe('a BGP session on which only one end offers IPv4', () => {
       ...{ sentFamilies: ['ipv4Unicast', 'l2VpnEvpn'], receivedFamilies: ['l2VpnEvpn'] },
     })
 
-  test('fails the check, and does not page, if it carries EVPN between loopbacks', async () => {
+  test('is a note, and does not page, if it carries EVPN between loopbacks', async () => {
     const network = createNetwork('10.0.0.12', '10.0.0.11')
-    expect(await listFindings(network, 'bgp')).toEqual([expect.stringContaining('ipv4Unicast (local only)')])
+    expect(await listFindings(network, 'bgp')).toEqual([
+      expect.stringMatching(/^note .*ipv4Unicast \(local only\)/),
+    ])
     expect((await listPages(network)).healthy).toEqual([])
   })
 
   test.each([
-    ['2001:db8::2', 'does not page', 0],
-    ['192.0.2.2', 'pages', 1],
-    ['swp51', 'pages', 1],
-  ])('to %s, with IPv6 in common, fails the check and %s', async (peerName, _, pageCount) => {
+    ['2001:db8::2', 'is a note', 0],
+    ['192.0.2.2', 'fails and pages', 1],
+    ['swp51', 'fails and pages', 1],
+  ])('to %s, with IPv6 in common, %s', async (peerName, _, pageCount) => {
     const network = leafSpine().put('bgp-details', 'leaf01', {
       ...{ vrf: 'default', peerName, routerId: '10.0.0.11' },
       ...{ sentFamilies: ['ipv4Unicast', 'ipv6Unicast'], receivedFamilies: ['ipv6Unicast'] },
     })
-    expect(await listFindings(network, 'bgp')).toEqual([expect.stringContaining('ipv4Unicast (local only)')])
+    expect(await listFindings(network, 'bgp')).toEqual([
+      `${pageCount === 0 ? 'note ' : ''}leaf01: address family mismatch: ipv4Unicast (local only)`,
+    ])
     expect((await listPages(network)).healthy).toHaveLength(pageCount)
   })
 
@@ -145,14 +149,14 @@ describe('a BGP session on which only one end offers IPv4', () => {
   })
 })
 
-test('hold times that differ fail the check, and do not page', async () => {
+test('hold times that differ are a note, and do not page', async () => {
   const session = { vrf: 'default', peerName: 'swp51', routerId: '10.0.0.11' }
   const network = leafSpine().put('bgp-details', 'leaf01', {
     ...session,
     holdTime: 9,
     configuredHoldTime: 30,
   })
-  expect(await listFindings(network, 'bgp')).toEqual(['leaf01: Hold time mismatch (30, 9)'])
+  expect(await listFindings(network, 'bgp')).toEqual(['note leaf01: Hold time mismatch (30, 9)'])
   expect((await listPages(network)).healthy).toEqual([])
 })
 
@@ -162,8 +166,8 @@ describe('an OSPF port without a neighbor', () => {
   const createNetwork = (row) =>
     leafSpine().put('ospf', 'leaf01', { interface: 'swp1', routerId: '10.0.0.11', ...row })
 
-  test('fails the check, and does not page, if its peer runs no OSPF', async () => {
-    expect(await listFindings(createNetwork(lonely), 'ospf')).toEqual(['leaf01: No neighbor'])
+  test('is a note, and does not page, if its peer runs no OSPF', async () => {
+    expect(await listFindings(createNetwork(lonely), 'ospf')).toEqual(['note leaf01: No neighbor'])
     expect((await listPages(createNetwork(lonely))).healthy).toEqual([])
   })
 

@@ -352,7 +352,7 @@ describe('single-row failures', () => {
       { receivedFamilies: [] },
       ['address family mismatch: ipv4Unicast (local only)'],
     ],
-    ['bgp', 'bgp-details', details, { configuredHoldTime: 180 }, ['Hold time mismatch (180, 9)']],
+    ['bgp', 'bgp-details', details, { configuredHoldTime: 180 }, []],
     ['bgp', 'bgp-details', details, { routerId: 'leaf02' }, ['leaf02 (VRF default) is also used by leaf02']],
     ['ospf', 'ospf', adjacency, {}, []],
     ['ospf', 'ospf', adjacency, { state: 'ExStart', neighborStates: ['ExStart'] }, ['ExStart']],

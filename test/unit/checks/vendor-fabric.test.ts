@@ -51,7 +51,7 @@ it('a gateway address is a duplicate unless it is anycast', async () => {
   expect(await listFindings(network, 'addresses')).toContain('leaf3: duplicate address: also on leaf1 Vlan10')
 })
 
-it('a negotiated hold time fails only between agents', async () => {
+it('a negotiated hold time is a note only between agents', async () => {
   const network = poll(createVendorFabric(), 'spine', [...VENDOR_TABLES, 'bgp', 'bgp-details'])
   const addSession = (hostname: string, routerId: string, peerRouterId: string, holdTime: number) =>
     putRow(network, 'bgp-details', hostname, {
@@ -64,7 +64,7 @@ it('a negotiated hold time fails only between agents', async () => {
   // SNMP does not report the router ID.
   addSession('leaf4', '10.0.0.4', '10.0.0.98', 90)
   editRows(network, 'bgp-details', 'leaf4', { peerName: '10.0.0.98' }, { peerAddress: '10.9.4.1' })
-  expect(await listFindings(network, 'bgp')).toEqual(['leaf4: Hold time mismatch (180, 9)'])
+  expect(await listFindings(network, 'bgp')).toEqual(['note leaf4: Hold time mismatch (180, 9)'])
 })
 
 it('a management address is a duplicate only on a port with a neighbor', async () => {

@@ -82,6 +82,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
                 failed: data.failedNodes.length,
                 unknown: data.unknownNodes.length,
               })}
+              {data.notedNodes && `, ${data.notedNodes.length} noted`}
               {data.suppressedNodes && `, ${data.suppressedNodes.length} suppressed`}
               {data.acceptedNodes && `, ${data.acceptedNodes.length} accepted`}
             </span>
@@ -114,6 +115,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
           <ChangeSection query={query} response={data} />
           <SinglePointSection query={query} response={data} />
           <TestSection name={name} response={data} />
+          <FindingSection query={query} list="notedNodes" rows={data.notedNodes ?? []} />
           <FindingSection query={query} list="suppressedNodes" rows={data.suppressedNodes ?? []} />
           <FindingSection query={query} list="acceptedNodes" rows={data.acceptedNodes ?? []} />
           {around === undefined && <SuppressionForm check={name} response={data} onChange={refresh} />}

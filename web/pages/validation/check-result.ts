@@ -41,6 +41,7 @@ export interface CheckResponse extends ApiResponse {
   readonly failedNodes: readonly FindingJson[]
   readonly unknownNodes: readonly FindingJson[]
   readonly acceptedNodes?: readonly FindingJson[]
+  readonly notedNodes?: readonly FindingJson[]
   readonly suppressedNodes?: readonly FindingJson[]
   /** Only of `check redundancy`. */
   readonly singlePoints?: readonly ApiRow[]

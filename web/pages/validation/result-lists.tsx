@@ -19,6 +19,7 @@ const MAX_LISTED_CHANGES = 5
 const FINDING_LISTS = {
   failedNodes: { title: 'Failures', level: 'bad' },
   unknownNodes: { title: 'Unknown results', level: 'unknown' },
+  notedNodes: { title: 'Notes', level: 'unused' },
   suppressedNodes: { title: 'Suppressed failures', level: 'unused' },
   acceptedNodes: { title: 'Accepted failures', level: 'unused' },
 } as const
