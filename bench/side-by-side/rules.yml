@@ -11,8 +11,8 @@ groups:
         for: 5s
         labels: { severity: critical }
       - alert: InterfaceDown
-        # A VXLAN device is `unknown` while it works. The hosts behind swp30 to swp39 come and go.
-        expr: node_network_info{device=~"(swp|eth|br|vni)[0-9].*", device!~"swp3[0-9]", operstate=~"down|lowerlayerdown"}
+        # A VXLAN device is `unknown` while it works.
+        expr: node_network_info{device=~"(swp|eth|br|vni)[0-9].*", operstate=~"down|lowerlayerdown"}
         for: 5s
         labels: { severity: warning }
       - alert: BgpSessionDown

@@ -9,7 +9,7 @@ import { type AlertResult, AlertRunner, formatAlertResult } from './alert-run.ts
 import { formatNotifications } from './alert-verdict.ts'
 import { runDay, WEEK } from './alert-week.ts'
 import { churnFabric } from './churn.ts'
-import { churnHosts, HOST_OFF_NOTICE } from './host-churn.ts'
+import { churnHosts } from './host-churn.ts'
 import { DEADLINE_MS, prepareOutageRunner, print } from './measurements.ts'
 import type { FabricNetwork } from './network.ts'
 import type { AlertOptions } from './options.ts'
@@ -66,7 +66,7 @@ export async function measureAlerts(
     print(`Hosts without an agent started, stopped, moved or aged out ${changes} times.`)
   }
   await delay(holdMs)
-  const unexpected = runner.takeUnjudged().filter(({ text }) => !HOST_OFF_NOTICE.test(text))
+  const unexpected = runner.takeUnjudged()
   const period = quietMinutes > 0 ? `In ${quietMinutes} minutes of harmless changes` : 'Afterward'
   print(`${period}, the receivers got ${unexpected.length} notifications.`)
   if (unexpected.length > 0) {

@@ -10,12 +10,12 @@ const PING_INTERVAL_S = 20
 /** The last octet of the first host. No other node or change has these. */
 const FIRST_OCTET = 130
 
-/** The port of a host that is off is an alert of the severity `INFO`, which is no page. */
-export const HOST_OFF_NOTICE = /^info .*leaf\d+ swp3\d is down/i
-
-/** Each leaf has a port for the host, and a namespace behind it. The host is on in at most one of them. */
+/**
+ * Each leaf has a port for the host, and a namespace behind it. The host is on in at most one of them. The
+ * hosts are VMs: a veth with the name of a switch port would count as a cable, whose loss is a warning.
+ */
 const toScripts = (n: number) => {
-  const port = `swp${30 + n}`
+  const port = `vnet${n}`
   const inside = `ip netns exec host${n}`
   const mac = `02:77:00:00:00:0${n}`
   return {

@@ -7,6 +7,7 @@ import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
 import { type LagContext, restsOnLaggingTables } from './lagging-views.ts'
 import type { NetworkGraph } from './network-graph.ts'
+import { findQuietConditions } from './quiet-ports.ts'
 import { compareConditions } from './titles.ts'
 import {
   formatConditionId,
@@ -79,10 +80,18 @@ export class ConditionTable {
     const reported = sources.flatMap((source) => source.listActive())
     const isCleared = (condition: AlertCondition) =>
       sources.find(({ name }) => name === condition.source)?.isCleared(condition) === true
-    const direct = reported
+    const located = reported
       .filter((condition) => !isDerived(condition))
       .map((condition) => graph.locate(condition))
-    this.follow(direct, (condition) => !isDerived(condition) && isCleared(condition), context)
+    const held = this.list().flatMap((member) =>
+      isOpen(member) && !isCleared(member.condition) ? member.condition : [],
+    )
+    const quiet = findQuietConditions([...located, ...held], graph)
+    this.follow(
+      located.filter((condition) => !quiet.has(condition)),
+      (condition) => quiet.has(condition) || (!isDerived(condition) && isCleared(condition)),
+      context,
+    )
     this.followBounces(
       sources.flatMap((source) => source.takeBounces?.() ?? []),
       context,
@@ -92,10 +101,10 @@ export class ConditionTable {
       if (
         (isOpen(member) || getDiagnosis(member.condition).isBounce) &&
         ['link-down', 'link-flaps'].includes(getKind(member)) &&
-        !member.isHostOff &&
-        graph.isHostOff(member.condition)
+        !(member.hasLostHost ?? member.isHostOff) &&
+        graph.hasLostHost(member.condition)
       )
-        this.put({ ...member, isHostOff: true })
+        this.put({ ...member, hasLostHost: true })
 
     const edges = listFailedEdges(this.members.values(), graph, context.isExemptFromPaging, now)
     const gaps = new Map(reported.filter(isDerived).map((gap) => [gap.key, gap]))
@@ -205,7 +214,7 @@ export class ConditionTable {
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
     else if (hasNewDoubt(member, condition, now)) this.members.delete(id)
     else if (isNew) {
-      const { isHostOff: _, removedAt: __, ...returned } = open
+      const { hasLostHost: _, isHostOff: __, removedAt: ___, ...returned } = open
       const bounced = getDiagnosis(member.condition).isBounce && { hasBounced: true as const }
       this.members.set(id, { ...returned, ...bounced, condition, detectedAt: now })
     } else if (!isSameCondition(condition, member.condition)) {

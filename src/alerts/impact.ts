@@ -56,16 +56,17 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
   const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
     scope === 'link' && spare.some((other) => other.hostname === hostname && other.interface === port)
   // The bridge of such a port may go down with it.
-  const isHostOff = (member: TrackedCondition) =>
+  const isOnHostPort = (member: TrackedCondition) =>
     member.isOriginal
-      ? member.isHostOff && !getDiagnosis(member.condition).shutPort
+      ? (member.hasLostHost ?? member.isHostOff) && !getDiagnosis(member.condition).shutPort
       : member.condition.scope === 'link' && faulty.size > 0
-  const isHarmless = members.every(isOnSpareCable) || members.every(isHostOff)
+  const isOnlyHosts = members.every(isOnHostPort)
+  const isHarmless = members.every(isOnSpareCable) || (isOnlyHosts && !members.some((one) => one.hasLostHost))
   const hasNewLoss = members.some((member) => !member.repeats && findPagedLoss(member, graph))
   const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
   const lostNodes = new Set(losses.flatMap(({ to }) => to.filter((name) => !parsePrefix(name))))
   return {
-    severity: hasNewLoss ? 'CRITICAL' : isHarmless ? 'INFO' : fixedSeverity,
+    severity: hasNewLoss ? 'CRITICAL' : isHarmless ? 'INFO' : isOnlyHosts ? 'WARNING' : fixedSeverity,
     fixedSeverity,
     isInternetOutage: senders.size > 2 * lostNodes.size,
     affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(

@@ -24,6 +24,7 @@ export class NetworkGraph {
   readonly endHosts: ReadonlySet<string>
   readonly transitRouters: ReadonlySet<string>
   private readonly hostPorts: ReadonlySet<string>
+  private readonly quietPorts: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
   private readonly dependents = new Map<string, ReadonlySet<string>>()
 
@@ -32,6 +33,7 @@ export class NetworkGraph {
     this.routers = new Set(wiring.routers)
     this.endHosts = new Set(wiring.endHosts)
     this.hostPorts = new Set(wiring.hostPorts)
+    this.quietPorts = new Set(wiring.quietPorts)
     this.transitRouters = new Set(wiring.transitRouters)
     const add = (hostname: string, port: string, end: LinkEnd) =>
       this.ports.set(hostname, (this.ports.get(hostname) ?? new Map()).set(port, end))
@@ -138,11 +140,18 @@ export class NetworkGraph {
     return peerInterface !== undefined || this.listNeighbors(hostname).includes(peer) ? peer : undefined
   }
 
-  /** True if a port has lost its carrier as it does when its one host, without an agent, is switched off. */
-  isHostOff(condition: AlertCondition): boolean {
+  /** True if a port has lost its carrier, and leads to only one host, which has no agent. */
+  hasLostHost(condition: AlertCondition): boolean {
+    return this.isEdgePortAmong(this.hostPorts, condition) && !getDiagnosis(condition).shutPort
+  }
+
+  isQuietPort(condition: AlertCondition): boolean {
+    return this.isEdgePortAmong(this.quietPorts, condition)
+  }
+
+  private isEdgePortAmong(ports: ReadonlySet<string>, condition: AlertCondition): boolean {
     const { hostname, interface: port, peer = '' } = condition
-    const isCabledToNode = this.routers.has(peer) || this.endHosts.has(peer)
-    return this.hostPorts.has(`${hostname} ${port}`) && !isCabledToNode && !getDiagnosis(condition).shutPort
+    return ports.has(`${hostname} ${port}`) && !this.routers.has(peer) && !this.endHosts.has(peer)
   }
 
   /** True if only a spine's own packets, or the subnet of a link between routers, are lost. */

@@ -22,7 +22,9 @@ export interface TrackedCondition {
   readonly causes?: readonly string[]
   /** Set while packets no longer get as far as this fault, so that nothing shows whether it has ended. */
   readonly isMasked?: true
-  /** Set for the port of a host that is switched off. A netqd that restarts no longer knows that host. */
+  /** Set for a port that has lost its one host, which has no agent. */
+  readonly hasLostHost?: true
+  /** For stored alerts: release 0.5.0 set this instead. Such an alert stays `INFO`, so no upgrade pages. */
   readonly isHostOff?: true
   /** Set for a link that is down again while routing still converges on its last bounce. */
   readonly hasBounced?: true

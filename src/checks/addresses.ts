@@ -8,10 +8,9 @@ import type { IntentRule } from '../settings/intent/schema.ts'
 import { type Row, type StoredRow, toListItems } from '../tables/core/table.ts'
 import { clagTable } from '../tables/l2/clag.ts'
 import { addressTable as table } from '../tables/l3/address.ts'
-import { isBondType, linkTable, MAX_STACK_DEPTH } from '../tables/link/link.ts'
+import { isBondType, isCabledPort, linkTable, MAX_STACK_DEPTH } from '../tables/link/link.ts'
 import { linkDetailsTable } from '../tables/link/link-details.ts'
 import { lldpTable } from '../tables/link/lldp.ts'
-import { isCabledPort } from './engine/link-pairs.ts'
 import { evaluateRows, NOT_PROVIDED } from './engine/row-tests.ts'
 import {
   type AddressRole,

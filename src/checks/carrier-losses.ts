@@ -4,8 +4,7 @@ import { parseTransition } from '../history/read/parsed-change.ts'
 import { BOUNCE_MS, MAX_BOUNCE_PAUSE_MS } from '../protocol/alerts/resolution-wait.ts'
 import { AFTERMATH_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
 import { carrierTable, countMissedLosses } from '../tables/link/carrier.ts'
-import { linkTable, toLinkEvent } from '../tables/link/link.ts'
-import { isCabledPort } from './engine/link-pairs.ts'
+import { isCabledPort, linkTable, toLinkEvent } from '../tables/link/link.ts'
 
 export { MAX_BOUNCE_PAUSE_MS }
 

@@ -2,12 +2,14 @@ import { formatAge } from '../base/text/format/duration.ts'
 import { forEachHost } from '../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../history/read/history-access.ts'
 import { readStateAt } from '../history/read/point-in-time-reader.ts'
+import { Baseline } from '../network/expectations/baseline.ts'
+import { findAbsenceExcuse } from '../network/expectations/host-ports.ts'
 import { memoizeByHost } from '../network/state/host-memo.ts'
 import type { NetworkState } from '../network/state/network-state.ts'
 import { parseStoredRow } from '../store/read/stored-row.ts'
 import type { StoredRow } from '../tables/core/table.ts'
 import { carrierTable } from '../tables/link/carrier.ts'
-import { linkTable } from '../tables/link/link.ts'
+import { isBondType, isCabledPort, linkTable } from '../tables/link/link.ts'
 import {
   BOUNCE_RUN_MS,
   type CarrierLoss,
@@ -15,10 +17,11 @@ import {
   MAX_BOUNCE_PAUSE_MS,
   readCarrierLosses,
 } from './carrier-losses.ts'
-import { isCabledPort, toInterfaceSubject } from './engine/link-pairs.ts'
+import { toInterfaceSubject } from './engine/link-pairs.ts'
 import { toFinding } from './engine/row-tests.ts'
 import type { CheckSources } from './engine/sources.ts'
 import type { CheckTest, TestFinding } from './engine/types.ts'
+import { addBaseline } from './reachability/lost-adjacencies.ts'
 
 /** A link that goes down this often within an hour is flapping. Recabling stays below that. */
 const FLAP_THRESHOLD = 5
@@ -59,12 +62,16 @@ function createLinkFlapTest(windowMs: number, windowText: string, selectFlaps: F
     usesHistory: true,
     settleMs: USUAL_HISTORY_LAG_MS,
     load,
+    selectRows: addBaseline,
     createEvaluator: (snapshot) => (hostname) => {
       const ports = listCabledPorts(snapshot, hostname)
       const { losses, unknownReason } = snapshot.getLoaded(load).get(hostname) ?? {}
       const findings = (losses ? ports : []).flatMap(({ row }): TestFinding[] => {
         const flaps = selectFlaps(losses?.get(String(row.interface)) ?? [], snapshot.at)
         if (flaps.length === 0) return []
+        const bond = isBondType(snapshot.findLink(hostname, row.master)?.type) && row.master
+        const port = { hostname, interface: String(bond || row.interface) }
+        if (findAbsenceExcuse(Baseline.of(snapshot.baseline), port) === 'transient') return []
         const reason = `link flapped ${flaps.length} times in the last ${windowText}`
         return [{ ...toFinding(reason, toInterfaceSubject(row)), since: flaps.at(-1)!.time }]
       })

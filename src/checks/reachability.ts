@@ -28,6 +28,7 @@ import { hairpinPortsTest } from './reachability/hairpin-ports.ts'
 import { largePacketsTest } from './reachability/large-packets.ts'
 import { listLossSuspicions, lossyLinksTest } from './reachability/lossy-links.ts'
 import { listLossWarnings } from './reachability/lost-adjacencies.ts'
+import { createNeededHostsTest, neededHostsTest } from './reachability/needed-hosts.ts'
 import { probeTest } from './reachability/probe-results.ts'
 import { queueDropsTest } from './reachability/queue-drops.ts'
 import { limitsTest } from './reachability/reached-limits.ts'
@@ -63,13 +64,16 @@ export const reachabilityCheck: CheckDefinition = {
     lossyLinksTest,
     limitsTest,
     kubernetesServicesTest,
+    neededHostsTest,
   ],
   async prepare({ intent }) {
-    const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
-    return {
-      ...reachabilityCheck,
-      tests: reachabilityCheck.tests.map((test) => (test === unreadIntentTest ? intentTest : test)),
-    }
+    const rules = await intent().catch(() => undefined)
+    if (!rules) return reachabilityCheck
+    const prepared = new Map([
+      [unreadIntentTest, createIntentTest(rules)],
+      [neededHostsTest, createNeededHostsTest(rules)],
+    ])
+    return { ...reachabilityCheck, tests: reachabilityCheck.tests.map((test) => prepared.get(test) ?? test) }
   },
   listLimits: listBaselineLimits,
   listWarnings(_, snapshot, failed) {
@@ -99,7 +103,7 @@ export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState
   }
   return [
     ...(baseline.isFull ? [queryWarnings.create('baseline-full')] : []),
-    ...(baseline.expectations.size === 0 ? [queryWarnings.create('baseline-empty')] : []),
+    ...(baseline.isEmpty ? [queryWarnings.create('baseline-empty')] : []),
     ...describe(
       'prefixes-counted',
       baseline.list('table').map(([key]) => key.hostname),

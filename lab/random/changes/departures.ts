@@ -1,7 +1,7 @@
 import type { KernelInterface } from './addresses.ts'
 import { type ChangeFamily, readJson } from './candidate.ts'
 
-/** A host without an agent leaves. It loses only its own traffic, which is harmless. */
+/** A host without an agent leaves. It loses only its own traffic, so its port is a warning at most. */
 export const departureChanges: ChangeFamily = {
   name: 'departure',
   weight: 4,

@@ -7,10 +7,16 @@ import { PROBE_PORT, type Probe, parseProbe, type Trial } from '../recording.ts'
 import { listEndpointProbes, listEnds } from '../score/packets.ts'
 import type { SimulatedServer } from './simulated-server.ts'
 
-/** Groups the connections that work by their client, or under undefined if that has no agent. */
-function groupByClient({ facts, healthy }: Trial): Map<string | undefined, Probe[]> {
+/**
+ * Groups the connections that work by their client, or under undefined if that has no agent. A host that
+ * leaves has none, because its departure is harmless only if nothing depends on it.
+ */
+function groupByClient({ facts, healthy, steps }: Trial): Map<string | undefined, Probe[]> {
+  const leaving = steps.flatMap(({ change }) => (change.family === 'departure' ? change.node : []))
+  const hasLeavingEnd = (probe: Probe) => listEnds(facts, probe).some((node) => leaving.includes(node ?? ''))
   const working = listEndpointProbes(facts).filter(
-    (probe) => parseProbe(probe).kind === 'tcp' && !healthy.unanswered.includes(probe),
+    (probe) =>
+      parseProbe(probe).kind === 'tcp' && !healthy.unanswered.includes(probe) && !hasLeavingEnd(probe),
   )
   return Map.groupBy(working, (probe) => {
     const [client] = listEnds(facts, probe)

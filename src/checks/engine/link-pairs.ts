@@ -31,9 +31,6 @@ export const toLinkSubject = (row: Row) => ({
   peerInterface: String(row.peerInterface),
 })
 
-/** True for physical ports and bonds. */
-export const isCabledPort = (row: Row) => ['bond', 'team', 'eth', 'swp'].includes(String(row.type))
-
 /** Describes a comparison of the two ends of a link. */
 interface LinkComparison {
   readonly name: string

@@ -6,12 +6,11 @@ import { type Row, type StoredRow, type Table, toListItems } from '../../tables/
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
-import { LOOPBACK_TYPES, linkTable } from '../../tables/link/link.ts'
+import { isCabledPort, LOOPBACK_TYPES, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { isStandbyVrrpLink, vrrpTable } from '../../tables/routing/vrrp.ts'
-import { isCabledPort } from './link-pairs.ts'
 
 export const SHARED_ADDRESS_TABLES = [vrrpTable, forwardingTable, bgpTable, bgpDetailsTable, ospfTable]
 

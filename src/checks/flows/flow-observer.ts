@@ -8,6 +8,7 @@ import {
   toFlowKey,
 } from '../../network/expectations/baseline-keys.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
+import { listLostHosts } from '../../network/expectations/host-ports.ts'
 import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent/learned-flows.ts'
 import type { NodeAddress, NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
@@ -30,6 +31,8 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
   if (known.length + uses.length === 0) return
   const planner = new FlowPlanner(snapshot)
   const used = groupUses(snapshot, planner.rules.nodes, uses)
+  // A flow that cannot be used is not idle.
+  const lostServers = new Set(listLostHosts(snapshot, baseline).map(({ ip }) => ip))
   const added = [...used].flatMap(([key, clients]): LearnedFlow[] => {
     const sources = clients.difference(baseline.getSources(key))
     if (sources.size === 0) return []
@@ -60,7 +63,7 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
       )
         observations.set(key, {
           working: inUse,
-          idle: [...carried.difference(inUse)].filter(isReporting),
+          idle: lostServers.has(key.ip) ? [] : [...carried.difference(inUse)].filter(isReporting),
           findOrigins: () => (server === undefined ? origins : [server]),
           address,
           since,

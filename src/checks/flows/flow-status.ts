@@ -1,6 +1,8 @@
 import { formatPort } from '../../network/cabling/ports.ts'
 import { searchForward } from '../../network/evaluate/trace-search.ts'
 import { traceSteps } from '../../network/evaluate/trace-steps.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
+import { listLostHosts } from '../../network/expectations/host-ports.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { selectSourcePort } from '../../network/expectations/intent/rule-packets.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
@@ -112,8 +114,12 @@ export function classifyFlow(
     const state = { refused: 'not listening', down: exit ? 'lost outside' : 'lost', none: 'dropped' } as const
     return { state: state[problem.probe ?? 'none'], reason: problem.reason }
   }
-  if (evaluated.learned && !isService && evaluated.pairs === 0)
+  if (evaluated.learned && !isService && evaluated.pairs === 0) {
+    const lost = listLostHosts(snapshot, Baseline.of(snapshot.baseline))
+    const port = lost.find(({ ip }) => ip === evaluated.learned!.ip)
+    if (port) return { state: 'dropped', reason: `${formatPort(port)}, the port of its server, is down` }
     return { state: 'gone', reason: 'its server or its clients have left' }
+  }
   const unknown =
     explainIncomplete(evaluated) ??
     (problem && !(evaluated.learned ? isOutOfSight(problem) : problem.isAcrossGap)

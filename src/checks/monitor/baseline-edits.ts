@@ -34,6 +34,9 @@ import { largePacketsTest, observeLargePackets } from '../reachability/large-pac
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
 
+/** `show baseline` has no rows for these. */
+const UNLISTED_KINDS: readonly string[] = ['redundancy', 'port', 'vacant']
+
 /** Returns what works now; undefined if the network could not be evaluated in full. */
 function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined {
   const observations: Observations = new Map()
@@ -193,6 +196,6 @@ function toReply(
     ...(edit && { edit }),
     ...(isUnreadable && { problem: 'it is corrupt, or from a later release of netq' }),
     accepted,
-    destinations: [...expectations.keys()].filter(({ kind }) => kind !== 'redundancy').length,
+    destinations: [...expectations.keys()].filter(({ kind }) => !UNLISTED_KINDS.includes(kind)).length,
   }
 }

@@ -181,7 +181,6 @@ export class CheckMonitor {
     const isLearning = wantsLearning && (!mayDelayReports || this.isLearningTurn)
     this.isLearningTurn = wantsLearning && !isLearning
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
-    if (isLearning) this.wiring.noteHostPorts(await getSnapshot())
     const { wiring } = this.unsent
     this.unsent = { reports: [] }
     this.nextSequence = sequence + 1

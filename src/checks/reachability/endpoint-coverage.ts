@@ -8,8 +8,10 @@ import {
   type DestinationKey,
   qualifySource,
   toAddressKey,
+  toAgentlessKey,
   toRouterKey,
 } from '../../network/expectations/baseline-keys.ts'
+import { listLostHosts, type PortHost } from '../../network/expectations/host-ports.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -162,5 +164,21 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
               nodes,
             }),
     ),
+    ...describeOffHosts(
+      listLostHosts(snapshot, baseline).filter(
+        ({ vrf, ip }) => !agentless.places.has(toAgentlessKey(vrf, ip)),
+      ),
+    ),
   ]
+}
+
+/** The baseline no longer has the paths of these hosts, but still their ports. */
+function describeOffHosts(hosts: readonly PortHost[]): EndpointCoverage[] {
+  return [...Map.groupBy(hosts, ({ vrf, ip }) => `${vrf} ${ip}`).values()].map((places) => {
+    const { ip, vrf, mac } = places[0]!
+    const ports = places.map((place) => ({ hostname: place.hostname, interface: place.interface }))
+    const nodes = [...new Set(ports.map(({ hostname }) => hostname))]
+    const subject = { name: ip, kind: 'host without agent', address: ip, vrf, mac, ports, nodes } as const
+    return { ...subject, state: 'off', paths: 0, verifiedPaths: 0, reason: null }
+  })
 }

@@ -6,6 +6,7 @@ import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/exp
 import { getSourceHost, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { hasRuleFeed } from '../../network/expectations/discarding-rules.ts'
 import { HostCensus } from '../../network/expectations/host-census.ts'
+import { observeHostPorts } from '../../network/expectations/host-port-observer.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
 import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
@@ -129,6 +130,10 @@ export function evaluatePairs(
   const agentless = observations
     ? observeAgentless(snapshot, paths, baseline, observations)
     : recallAgentless(paths, baseline)
+  const ended = observations
+    ? observeHostPorts(snapshot, paths.network, baseline, agentless, observations)
+    : []
+  for (const loss of ended) outputs.mislearned?.push(loss)
   const context: PairContext = {
     ...paths,
     ...outputs,

@@ -17,7 +17,7 @@ import { findRenumberedGateway, listGatewayIps } from '../forwarding/renumbered-
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import { type AgentlessGateway, type Attachment, EdgeMemory } from '../state/edge-memory.ts'
+import type { AgentlessGateway, Attachment } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import {
   type AgentlessKey,
@@ -29,7 +29,6 @@ import type { Baseline } from './baseline.ts'
 import { toAgentlessKey, toGatewayKey, toOutsideKey, toPlainSource, toTableKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
 import { HostCensus } from './host-census.ts'
-import { HostPortMemory } from './host-ports.ts'
 import { SortedPrefixes } from './intent/prefix-samples.ts'
 import { getFirstAddress, RouteHoldings } from './route-holdings.ts'
 import { observeTables } from './table-sizes.ts'
@@ -79,10 +78,6 @@ export function observeAgentless(
   )
   const routes = snapshot.hostnames.flatMap((hostname) => listExitRoutes(snapshot, paths, hostname, used))
   const gateways = [...new Set(routes.map(({ gateway }) => gateway))]
-  const hosts = [...places].flatMap(([key, { attachment }]) =>
-    key.kind === 'endpoint' ? { ...attachment, vrf: key.vrf, ip: key.ip } : [],
-  )
-  snapshot.keep(HostPortMemory).update(snapshot, new EdgeMemory(hosts, gateways))
   // The paths past a router matter, and not those to its addresses on the link.
   const routers = new Set(gateways.flatMap(({ ip, mac }) => (mac && isLinkLocal(ip) ? mac : ip)))
   for (const [key, { attachment }] of places)

@@ -4,6 +4,7 @@
  */
 
 import { parsePrefix } from '../../base/text/net/ip.ts'
+import type { PortRef } from '../cabling/ports.ts'
 
 type DestinationFields =
   /** A loopback or VTEP address. A source is a node's main loopback, or its VTEP. */
@@ -56,6 +57,12 @@ type DestinationFields =
       readonly port: number
       readonly service: string
     }
+  /** A port, and an address of a host without an agent that it leads to. The source is the node itself. */
+  | ({ readonly kind: 'port'; readonly mac: string; readonly vrf: string; readonly ip: string } & PortRef)
+  /** A port without carrier whose hosts have moved to other ports. The source is the node itself. */
+  | ({ readonly kind: 'vacant' } & PortRef)
+  /** A host that may come and go on a port, as an operator has accepted. The source is the node itself. */
+  | ({ readonly kind: 'transient'; readonly mac: string } & PortRef)
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
@@ -117,7 +124,12 @@ function formatName(fields: Fields): string {
     case 'mtu':
       return `${fields.hostname} ${fields.interface} ${fields.bytes}`
     case 'clamp':
+    case 'vacant':
       return `${fields.hostname} ${fields.interface}`
+    case 'transient':
+      return `${fields.hostname} ${fields.interface} ${fields.mac}`
+    case 'port':
+      return `${fields.hostname} ${fields.interface} ${fields.mac} ${fields.vrf} ${fields.ip}`
     case 'flow':
     case 'service':
       return `${fields.vrf} ${fields.ip} ${fields.port}`
@@ -179,6 +191,22 @@ export const toMtuKey = (hostname: string, port: string, bytes: number): Destina
 
 export const toClampKey = (hostname: string, port: string): DestinationKey<'clamp'> =>
   intern({ kind: 'clamp', hostname, interface: port })
+
+/** It divides the stored key of a `port`, whose interface and VRF may both contain spaces. */
+export const isMacText = (text: string): boolean => /^[\da-f]{2}(:[\da-f]{2}){5,}$/i.test(text)
+
+export const toPortKey = (
+  fields: Omit<DestinationKey<'port'>, 'kind' | 'name' | 'text'>,
+): DestinationKey<'port'> => intern({ kind: 'port', ...fields })
+
+export const toVacantKey = (port: PortRef): DestinationKey<'vacant'> =>
+  intern({ kind: 'vacant', hostname: port.hostname, interface: port.interface })
+
+export const toTransientKey = (host: PortRef & { readonly mac: string }): DestinationKey<'transient'> =>
+  intern({ kind: 'transient', hostname: host.hostname, interface: host.interface, mac: host.mac })
+
+/** True for what an acceptance adds to the baseline. It removes everything else. */
+export const isExemption = ({ kind }: DestinationKey): boolean => kind === 'discard' || kind === 'transient'
 
 export type FlowKey = DestinationKey<'flow' | 'service'>
 
@@ -245,6 +273,11 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'mtu' && words.length > 2 && Number(last) > 0)
     return toMtuKey(first, joinFrom(1), Number(last))
   if (kind === 'clamp' && words.length > 1) return toClampKey(first, words.slice(1).join(' '))
+  if (kind === 'vacant' && words.length > 1)
+    return toVacantKey({ hostname: first, interface: words.slice(1).join(' ') })
+  if (kind === 'transient' && words.length > 2)
+    return toTransientKey({ hostname: first, interface: joinFrom(1), mac: last })
+  if (kind === 'port') return parsePortKey(words)
   if ((kind === 'flow' || kind === 'service') && words.length === 3 && parsePrefix(second))
     return toFlowKey(kind, first, second, Number(last))
   const [, , protocol, port] = words
@@ -258,6 +291,13 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'table' && (last === '4' || last === '6'))
     return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined
+}
+
+function parsePortKey(words: readonly string[]): DestinationKey<'port'> | undefined {
+  const at = words.slice(0, -2).findLastIndex(isMacText)
+  if (at < 2) return undefined
+  const port = { hostname: words[0]!, interface: words.slice(1, at).join(' ') }
+  return toPortKey({ ...port, mac: words[at]!, vrf: words.slice(at + 1, -1).join(' '), ip: words.at(-1)! })
 }
 
 /** Reads a stored source; undefined if it is malformed. */

@@ -4,6 +4,7 @@ import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURC
 import {
   type BaselineSource,
   type DestinationKey,
+  type DestinationKind,
   formatSource,
   getSourceHost,
   toPlainSource,
@@ -18,6 +19,12 @@ const MAX_ABSENCE_MS = 3_600_000
 
 /** A flow is forgotten this long after its agent stops reporting it, which outlasts a restart. */
 const MAX_IDLE_MS = 600_000
+
+/**
+ * A discard route must be known before the prefix around it, a gateway before the paths past it, and the host
+ * of a port before that port goes down.
+ */
+const IMMEDIATE_KINDS: ReadonlySet<DestinationKind> = new Set(['discard', 'gateway', 'port', 'vacant'])
 
 /** What works now for one destination. */
 interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment' | 'since'> {
@@ -40,7 +47,7 @@ export interface NetworkObservation {
   /** The hosts whose address is gone without a replacement. They are losses, not removals. */
   readonly missingHosts: ReadonlySet<DestinationKey>
   hasKnownRules(hostname: string): boolean
-  /** The pairs that were learned only because the rules that drop them were not reported. */
+  /** What leaves without a wait, such as pairs that were learned only because no rules were reported. */
   readonly mislearned: readonly Loss[]
 }
 
@@ -141,12 +148,7 @@ export class BaselineLearner {
         if (still.size === 0) continue
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
-        // A discard route must be known before the prefix around it, and a gateway before the paths past it.
-        if (
-          key.kind === 'discard' ||
-          key.kind === 'gateway' ||
-          hasLasted(since, Math.min(this.learningTimeMs, getWaitMs(key)))
-        )
+        if (IMMEDIATE_KINDS.has(key.kind) || hasLasted(since, Math.min(this.learningTimeMs, getWaitMs(key))))
           sources = sets.apply('union', sources, still)
       }
       // A candidate stays until the store has it.

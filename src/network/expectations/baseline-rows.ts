@@ -71,6 +71,7 @@ export const rowSchema = z.object({
   announcements: z.array(z.tuple([z.string()], z.string())).default([]),
   addresses: z.array(z.tuple([z.string()], z.string())).default([]),
   mtus: z.array(z.tuple([z.string()], z.string())).default([]),
+  ports: z.array(z.tuple([z.string()], z.string())).default([]),
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
   flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
@@ -83,6 +84,9 @@ const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   address: 'addresses',
   mtu: 'mtus',
   clamp: 'mtus',
+  port: 'ports',
+  vacant: 'ports',
+  transient: 'ports',
   table: 'tables',
   endpoint: 'agentless',
   outside: 'agentless',
@@ -112,7 +116,14 @@ export function parseRow(text: string): (readonly [DestinationKey, Expectation])
     const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
     return { sources, origins, ...(address && { address }) }
   }
-  const plain = [row.destinations, row.redundancy, row.announcements, row.addresses, row.mtus].flat()
+  const plain = [
+    row.destinations,
+    row.redundancy,
+    row.announcements,
+    row.addresses,
+    row.mtus,
+    row.ports,
+  ].flat()
   const entries = plain.map(([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const)
   const flows = [...row.flows, ...row.kubernetes].map(
     ([key, since, ...stored]) => [parseStoredKey(key), { ...parsePlace(stored), since }] as const,

@@ -14,6 +14,7 @@ import {
   type DestinationKey,
   type DestinationKind,
   formatSource,
+  isExemption,
   parseStoredKey,
   renameHost,
   toPlainSource,
@@ -32,7 +33,7 @@ import { SetAlgebra } from './set-algebra.ts'
 
 export type { Expectation, Expectations, TableSize } from './baseline-rows.ts'
 
-/** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
+/** Some sources that no longer reach a destination or, for an exemption, that newly need it. */
 export type Loss = readonly [key: DestinationKey, sources: Iterable<BaselineSource>]
 
 const FORMAT_VERSION = 1
@@ -136,6 +137,11 @@ export class Baseline {
     return this.edges.gateways.length > 0 && this.expectations.keys().some(hasOther)
   }
 
+  /** True until a path or a route is learned. The hosts of the ports are known before that. */
+  get isEmpty(): boolean {
+    return this.expectations.keys().every(({ kind }) => kind === 'port' || kind === 'vacant')
+  }
+
   /** The nodes with outside prefixes that are no endpoints for lack of capacity. */
   get boundedExits(): string[] {
     return this.list('gateway').flatMap(([key, { attachment }]) =>
@@ -153,12 +159,12 @@ export class Baseline {
     return (this.byKind.get(kind) ?? []) as [DestinationKey<K>, Expectation][]
   }
 
-  /** Returns the expectations without the lost pairs, and with the new discard routes. */
+  /** Returns the expectations without the lost pairs, and with the new exemptions. */
   accept(losses: readonly Loss[]): Map<DestinationKey, Expectation> {
     const next = new Map(this.expectations)
     for (const [key, lost] of losses) {
       const expected: Expectation = next.get(key) ?? { sources: NO_SOURCES, origins: [] }
-      const sources = expected.sources[key.kind === 'discard' ? 'union' : 'difference'](new Set(lost))
+      const sources = expected.sources[isExemption(key) ? 'union' : 'difference'](new Set(lost))
       next.set(key, { ...expected, sources })
     }
     return next
@@ -210,7 +216,7 @@ export class Baseline {
     const unrepaired = [...accepted].filter(([text, before]) => {
       const key = parseStoredKey(text)
       const count = (key && expectations.get(key)?.sources.size) ?? 0
-      return key?.kind === 'discard' ? count > before : count < before
+      return key && isExemption(key) ? count > before : count < before
     })
     if (unrepaired.length > 0)
       rows.set(
@@ -303,6 +309,7 @@ export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): Network
 /** Discard routes come first, because one that is left out would seem new. Defaults and tables are next. */
 const RANK_BY_KIND: Readonly<Record<DestinationKind, number>> = {
   discard: 0,
+  transient: 0,
   table: 1,
   gateway: 1,
   outside: 1,
@@ -313,6 +320,8 @@ const RANK_BY_KIND: Readonly<Record<DestinationKind, number>> = {
   announcement: 5,
   address: 6,
   endpoint: 6,
+  port: 6,
+  vacant: 6,
   mtu: 7,
   clamp: 7,
   redundancy: 7,

@@ -206,6 +206,8 @@ export interface Wiring {
   readonly endHosts: readonly string[]
   /** The ports that lead to a single host without an agent, as `<hostname> <port>`. */
   readonly hostPorts?: readonly string[]
+  /** The ports that may lose their carrier: their host comes and goes, has moved, or is a container or VM. */
+  readonly quietPorts?: readonly string[]
 }
 
 export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }

@@ -2,6 +2,7 @@ import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { formatShortList } from '../../base/text/format/short-list.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import { bgpLossTest } from '../../checks/bgp.ts'
+import { carrierTest } from '../../checks/carrier.ts'
 import { toCheckFinding } from '../../checks/engine/evaluate.ts'
 import { selectIntentRows } from '../../checks/flows/intent-rules.ts'
 import { isisLossTest } from '../../checks/isis.ts'
@@ -14,6 +15,7 @@ import {
 } from '../../checks/monitor/baseline-edits.ts'
 import { ospfLossTest } from '../../checks/ospf.ts'
 import { createTally, evaluatePairs } from '../../checks/reachability/forwarding-paths.ts'
+import { neededHostsTest } from '../../checks/reachability/needed-hosts.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../checks/reachability.ts'
 import { lostRedundancyTest } from '../../checks/redundancy/lost-redundancy.ts'
 import { ripLossTest } from '../../checks/rip.ts'
@@ -60,6 +62,7 @@ const KIND_TITLES = {
   flow: 'flow',
   service: 'flow from outside',
   kube: 'Kubernetes service',
+  transient: 'host that comes and goes',
 } as const
 
 const SCHEMA = {
@@ -135,7 +138,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
     const detail = formatShortList(hostnames)
     return entries.flatMap(([key, { origins, size }]) => {
       const { kind } = key
-      if (kind === 'redundancy') return []
+      if (kind === 'redundancy' || kind === 'port' || kind === 'vacant') return []
       const { vrf, prefix } =
         key.kind === 'table'
           ? { vrf: key.vrf, prefix: `${size!.outside} outside IPv${key.version} prefixes` }
@@ -227,7 +230,7 @@ async function planCommand(
   const isChosen = await selectLosses(args, sources)
   const snapshot = await loadReachability(sources, at, { findsHosts: !isChosen })
   if (!isChosen) return planImmediateLearning(snapshot)
-  const otherTests = [...ADJACENCY_TESTS, lostRedundancyTest]
+  const otherTests = [...ADJACENCY_TESTS, lostRedundancyTest, carrierTest, neededHostsTest]
   return planAcceptance(snapshot, isChosen, otherTests, getStringArgument(args, 'name'))
 }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
+import { NO_CARRIER } from '../../checks/carrier.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -15,6 +16,7 @@ import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { QueryWarning } from '../../protocol/messages/query-warnings.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { Block, BlockContent } from '../core/blocks.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
@@ -115,15 +117,34 @@ export function prepareComparison(
           hostnames.map((name) => [name, [...(before.snapshot.rows(inventory.table, name) ?? [])]]),
       ),
   )
+  const findCutPorts = prepareCutPorts(checks, before.snapshot)
   return ({ results, snapshot }) => {
     const changes = checks.flatMap((definition, i) => {
       const check = toCheckName(definition.line)
       const vanished = listVanished(definition, inventories[i]!, snapshot, results[i]!)
-      const classified = classifyChanges(before.results[i]!, results[i]!, snapshot)
+      const classified = [
+        ...classifyChanges(before.results[i]!, results[i]!, snapshot),
+        ...findCutPorts(results[i]!),
+      ]
       return mergeVanished(classified, vanished).map((entry) => ({ check, ...entry }))
     })
     return changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
   }
+}
+
+/** A port that seems unused to the later model has failed if it was up at the earlier time. */
+function prepareCutPorts(
+  checks: readonly CheckDefinition[],
+  before: NetworkState,
+): (after: CheckResult) => FindingChange[] {
+  const links = checks.some(({ reads }) => reads.includes(linkTable)) ? before.allRows(linkTable) : []
+  const up = new Set(
+    links.flatMap(({ hostname, row }) => (row.state === 'up' ? `${hostname} ${row.interface}` : [])),
+  )
+  return ({ notes }) =>
+    notes
+      .filter(({ isUnusedPort, hostname, about }) => isUnusedPort && up.has(`${hostname} ${about.interface}`))
+      .map((note) => ({ change: 'new', finding: { ...note, reason: NO_CARRIER } }))
 }
 
 /** Returns how a finding counts toward the result of a comparison, or undefined if it does not. */

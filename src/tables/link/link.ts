@@ -20,6 +20,9 @@ export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant
 /** True for the link types that aggregate ports. SONiC's port channels are teams. */
 export const isBondType = (type: unknown): boolean => type === 'bond' || type === 'team'
 
+/** True for physical ports and bonds. */
+export const isCabledPort = (row: Row) => ['bond', 'team', 'eth', 'swp'].includes(String(row.type))
+
 /** The link types that hold a node's own addresses, and lead to no other node. */
 export const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
 

@@ -241,11 +241,11 @@ describe('a loss', () => {
     expect((await listFlows(putChain(network, 'server02', 'forward', ['drop'])))[0]).toMatch(/ dropped: /)
   })
 
-  it('is none if a server without an agent is switched off', async () => {
+  it('is the loss of the port of a server without an agent', async () => {
     const network = await connect(await createEdgeNetwork().learn(), 5432, DB.ip).learn()
     network.change('leaf02', 'swp7', { state: 'down' })
-    expect((await listFlows(network))[0]).toMatch(/ gone: /)
-    expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
+    expect((await listFlows(network))[0]).toMatch(/ dropped: leaf02 swp7, the port of its server, is down/)
+    expect((await ask(network, 'check-reachability')).verdict).toBe('failed')
   })
 })
 

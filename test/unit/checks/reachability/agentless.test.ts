@@ -120,7 +120,6 @@ describe('a host without an agent', () => {
   it.for<[string, Change]>([
     ['ages out', ageOut],
     ['moves', (one) => attachHost(ageOut(one), DB, 'swp8').change('leaf02', 'swp7', { master: 'br20' })],
-    ['is switched off', (one) => ageOut(one).change('leaf02', 'swp7', { state: 'down' })],
     ['gets another MAC address', (one) => attachHost(ageOut(one), { ...DB, mac: '02:99:00:00:00:51' })],
     [
       'gets a neighbor that a filter keeps apart',
@@ -134,24 +133,30 @@ describe('a host without an agent', () => {
     expect((await check(await change(await createEdgeNetwork().learn()).learn())).outcome).toBe('passed')
   })
 
-  it('pages no one if it is switched off before it is learned, or stays off through a failover', async () => {
+  it('is one warning if it is off before its paths are learned, and through a failover', async () => {
     const off = () => ageOut(createEdgeNetwork()).change('leaf02', 'swp7', { state: 'down' })
     const pipeline = await createPipeline(createEdgeNetwork()).run(20)
     expect(getBaseline(pipeline.network).edges.hosts).toEqual([])
     await pipeline.report(off()).run(300)
     const { pages } = await pipeline.failOver().run(30)
-    expect(pages).toEqual(['INFO leaf02 swp7 is down'])
+    expect(pages).toEqual(['WARNING leaf02 swp7 is down'])
   })
 
-  it.for([8, 90])('pages no one if it restarts while the checks are %d s behind', async (lagSeconds) => {
-    const pipeline = await createPipeline(await createEdgeNetwork().learn()).run(20)
-    await pipeline.report(createEdgeNetwork().change('leaf02', 'swp7', { state: 'down' })).run(2)
-    pipeline.checksStoppedAt = pipeline.now
-    await pipeline.report(createEdgeNetwork()).run(lagSeconds)
-    pipeline.checksStoppedAt = undefined
-    const { pages } = await pipeline.run(40)
-    expect(pages.filter((page) => !page.startsWith('INFO'))).toEqual([])
-  })
+  it.for([
+    [8, []],
+    [90, ['WARNING leaf02 swp7 is down']],
+  ] as const)(
+    'is no outage if it restarts while the checks are %d s behind',
+    async ([lagSeconds, expected]) => {
+      const pipeline = await createPipeline(await createEdgeNetwork().learn()).run(20)
+      await pipeline.report(createEdgeNetwork().change('leaf02', 'swp7', { state: 'down' })).run(2)
+      pipeline.checksStoppedAt = pipeline.now
+      await pipeline.report(createEdgeNetwork()).run(lagSeconds)
+      pipeline.checksStoppedAt = undefined
+      const { pages } = await pipeline.run(40)
+      expect(pages).toEqual(expected)
+    },
+  )
 
   it('may lose its EVPN host route while it is idle, but not while its switch has its entries', async () => {
     const network = createEdgeNetwork()
