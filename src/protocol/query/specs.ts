@@ -137,12 +137,12 @@ export const builtinQueries = withNames({
   },
   validation: {
     usage: 'show validation [<name>] [type <check>] [around <text-time>] [count] [json]',
-    summary: 'Show the latest results of the scheduled checks',
+    summary: 'Show the current result of each validation',
   },
   'validation-history': {
     usage:
       'show validation-history [<name>] [type <check>] [between <text-time> and <text-endtime>] [count] [json]',
-    summary: 'Show the result of each scheduled check run, newest first (default: last day)',
+    summary: 'Show the result of each validation in each interval, newest first (default: last day)',
     queryClass: 'past',
   },
   tca: {
