@@ -24,7 +24,7 @@ export async function readAcceptanceUses(store: StoreHandle, now: number): Promi
   const countFindings = ({ name, selector, findings }: Acceptance) => {
     if (selector.kind === 'removal') return open.filter(({ acceptedBy }) => acceptedBy === name).length
     if (selector.kind !== 'alert') return (findings ?? byName.get(name) ?? []).length
-    return byAlert.get(selector.id)?.filter(({ isAccepted }) => isAccepted).length ?? 0
+    return byAlert.get(selector.id)?.length ?? 0
   }
   const baselineKeys = new Set(await store.redis.hkeys(store.keys.baseline))
   return acceptances.map((acceptance) => {
