@@ -69,6 +69,7 @@ export const SLOW_TIER = [
   'unit/alerts/accepted-losses',
   'unit/alerts/causes',
   'unit/alerts/invariants',
+  'unit/alerts/operators',
   'unit/alerts/outages/recorder',
   'unit/alerts/polled-devices',
   'unit/alerts/scenarios',

@@ -33,21 +33,30 @@ export async function simulateCluster(network) {
   onTestFinished(() => server.stop())
   const { store, alertStore } = server
   const pages = []
+  const resolutions = []
   const corrections = []
   const save = alertStore.save.bind(alertStore)
   alertStore.save = (previous, next, status) => {
     for (const [id, alert] of next.state.alerts) {
       const change = [previous.state.alerts.get(id), alert, store.now]
       const event = toAlertEvent(...change)
-      if (event && !event.recovers && !event.alert.silenced) pages.push(event)
+      if (event && !event.alert.silenced) (event.recovers ? resolutions : pages).push(event)
       corrections.push(...[toCorrectionEvent(...change) ?? []].flat())
     }
     return save(previous, next, status)
+  }
+  const acknowledgments = new Map()
+  alertStore.readAcknowledged = async () => acknowledgments
+  const editBaseline = async (args) => {
+    const { body } = await executeBaselineEdit({ args }, server.createSources({ question: '' }), store.now)
+    const { edit } = JSON.parse(body)
+    if (edit) store.applyBaselineEdit(edit)
   }
   await server.wait(140_000)
   return {
     server,
     pages,
+    resolutions,
     corrections,
     async change(next, seconds) {
       await server.receive(toReports(next, store))
@@ -76,15 +85,17 @@ export async function simulateCluster(network) {
     },
     /** As `netq accept alert`. */
     async accept(id) {
-      const { body } = await executeBaselineEdit(
-        { args: { alert: id } },
-        server.createSources({ question: '' }),
-        store.now,
-      )
-      const { edit } = JSON.parse(body)
-      if (edit) store.applyBaselineEdit(edit)
+      await editBaseline({ alert: id, name: `alert-${id}` })
       alertStore.acceptances.push(buildAlertAcceptance(id, alertStore.saved.state.alerts.get(id)))
       await server.wait(15_000)
     },
+    /** As `netq unaccept`. */
+    async unaccept(name) {
+      await editBaseline({ undo: name })
+      alertStore.acceptances = alertStore.acceptances.filter((one) => one.name !== name)
+    },
+    acknowledge: (id) => acknowledgments.set(id, { user: 'noc on 10.0.0.1', time: store.now }),
+    /** The next step begins from what was stored, as on a new master. */
+    failOver: () => server.engine.stop(),
   }
 }
