@@ -3,7 +3,6 @@ import { parsePrefix } from '../../base/text/net/ip.ts'
 import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
-import { listEndpoints } from '../../network/expectations/intent/trace-evaluator.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
@@ -114,12 +113,12 @@ export async function selectIntentRows(
   const ips = new Set<string>()
   const macs = new Set<string>()
   for (const rule of rules) {
-    const { sources, destinations, entrances, traces = [] } = planner.plan(rule)
+    const { sources, destinations, entrances, traces = [], endpoints = [] } = planner.plan(rule)
     const translated = entrances.map(({ destination }) => destination)
     for (const { ip } of [...sources, ...destinations, ...entrances, ...translated]) ips.add(ip)
+    for (const ip of endpoints) ips.add(ip)
     for (const { source, destination } of traces) {
-      if (rule.vlan === undefined)
-        for (const ip of [destination.ip, ...listEndpoints(routed, destination.target)]) ips.add(ip)
+      if (rule.vlan === undefined) ips.add(destination.ip)
       else {
         macs.add(destination.ip)
         // Replies and locked ports depend on where the bridges have learned the sender.

@@ -1,5 +1,7 @@
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
+import { parseEndpoint } from '../../base/text/net/endpoint.ts'
 import { parsePrefix } from '../../base/text/net/ip.ts'
+import { toListItems } from '../../tables/core/table.ts'
 import { kubeServiceTable } from '../../tables/l3/kube-service.ts'
 import { preferAccepted } from '../state/address-claims.ts'
 import type { ForwardingView } from './forwarding-view.ts'
@@ -41,4 +43,13 @@ export function selectServiceAddress(
     (a, b) => a.rank.localeCompare(b.rank) || b.holders - a.holders || naturalCompare(a.ip, b.ip),
   )
   return candidates[0] ?? untraceableReasons.create('no-service', { name })
+}
+
+/** Lists the addresses to which any node sends the packets of a service. */
+export function listServiceEndpoints(network: ForwardingView, name: string): string[] {
+  const rows = network.searchRows(kubeServiceTable, 'name', name) ?? []
+  const texts = rows.flatMap(({ row }) => [...toListItems(row.endpoints), ...toListItems(row.localEndpoints)])
+  return [...new Set(texts)]
+    .flatMap((text) => parseEndpoint(text)?.host ?? [])
+    .filter((ip) => parsePrefix(ip))
 }

@@ -70,7 +70,7 @@ export class RuleEvaluator {
     this.lag = paths.network.createLagDetector(snapshot)
     this.senders = new SenderIndex(paths, plans)
     this.packets = new PacketSampler(snapshot, paths)
-    this.traces = new TraceEvaluator(snapshot, paths.network, this.lag, this.deadline)
+    this.traces = new TraceEvaluator(paths.network, this.lag, this.deadline)
     this.hasFilters =
       snapshot.polledHostnames.length > 0 ||
       snapshot.hostnames.some((hostname) => explainUnseenRules(snapshot, hostname)) ||

@@ -27,6 +27,8 @@ export interface RulePlan {
   readonly destinations: readonly RuleDestination[]
   /** Replaces the destinations of a rule for MAC addresses or a Kubernetes service. */
   readonly traces?: readonly RuleTrace[]
+  /** The addresses of the pods behind that service. */
+  readonly endpoints?: readonly string[]
   /** Only for `never`. */
   readonly entrances: readonly RuleEntrance[]
   readonly gaps: readonly RuleGap[]

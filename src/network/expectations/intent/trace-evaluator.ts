@@ -13,8 +13,6 @@ import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import type { LagDetector } from '../../forwarding/lag-detector.ts'
 import { getLastHop, type TracePath } from '../../forwarding/path.ts'
 import { identifyStop } from '../../forwarding/stop-traits.ts'
-import type { NetworkState } from '../../state/network-state.ts'
-import { findClusters } from '../kubernetes/clusters.ts'
 import { type PairResult, type RuleResult, toPairResult } from './rule-pairs.ts'
 import type { RuleProblem, RuleTrace } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
@@ -29,31 +27,24 @@ export function finishSearch(search: TraceSearch): TracedPaths {
   }
 }
 
-/** Lists the addresses of the pods behind a Kubernetes service. Any other target has none. */
-export const listEndpoints = (snapshot: NetworkState, target: string): string[] =>
-  findClusters(snapshot).services.flatMap(({ name, endpoints }) => (name === target ? endpoints : []))
-
 export class TraceEvaluator {
-  private readonly snapshot: NetworkState
   private readonly network: ForwardingView
   private readonly lag: LagDetector
   private readonly deadline: Deadline
 
-  constructor(snapshot: NetworkState, network: ForwardingView, lag: LagDetector, deadline: Deadline) {
-    this.snapshot = snapshot
+  constructor(network: ForwardingView, lag: LagDetector, deadline: Deadline) {
     this.network = network
     this.lag = lag
     this.deadline = deadline
   }
 
-  evaluate({ rule, traces = [] }: RulePlan): RuleResult {
+  evaluate(plan: RulePlan): RuleResult {
+    const { traces = [] } = plan
     const result: RuleResult = { pairs: traces.length, problems: [], skipped: [], samples: [] }
     const found: { trace: RuleTrace; fault: TraceFault }[] = []
     for (const trace of traces) {
       if (!this.deadline.hasTime()) result.skipped.push(trace.destination)
-      else
-        for (const fault of this.listFaults(trace, rule.trace?.isOneWay === false))
-          found.push({ trace, fault })
+      else for (const fault of this.listFaults(plan, trace)) found.push({ trace, fault })
     }
     const groups = Map.groupBy(found, ({ trace, fault }) =>
       [trace.destination.ip, fault.isReply, fault.stop ? identifyStop(fault.stop) : fault.reason].join(),
@@ -74,24 +65,29 @@ export class TraceEvaluator {
     return result
   }
 
-  private listFaults(trace: RuleTrace, needsReply: boolean): TraceFault[] {
+  private listFaults({ rule, endpoints = [] }: RulePlan, trace: RuleTrace): TraceFault[] {
     const forward = finishSearch(searchForward(this.network, trace.request))
     const faults = [
-      ...forward.paths.flatMap((path) => this.evaluateRequest(trace, path) ?? []),
+      ...forward.paths.flatMap((path) => this.evaluateRequest(trace, path, endpoints) ?? []),
       ...listOmissions(forward),
     ]
-    if (!needsReply || faults.length > 0) return faults
+    if (rule.trace?.isOneWay !== false || faults.length > 0) return faults
     const back = finishSearch(searchReturn(this.network, forward))
     const lost = back.paths.flatMap((path) => this.evaluateEnd(back, path, 'on the return path, ') ?? [])
     return [...lost, ...listOmissions(back)].map((fault) => ({ ...fault, isReply: true }))
   }
 
-  private evaluateRequest({ request, destination }: RuleTrace, path: TracePath): PairResult | undefined {
+  private evaluateRequest(
+    { request, destination }: RuleTrace,
+    path: TracePath,
+    endpoints: readonly string[],
+  ): PairResult | undefined {
     if ('mac' in request.to) return this.evaluateEnd(request, path)
-    const { target, ip } = destination
+    const { ip } = destination
     const { end } = path
     const sentTo = path.packet?.destination ?? ip
-    const isServed = sentTo !== ip || listEndpoints(this.snapshot, target).includes(ip)
+    // A host that is its own endpoint needs no translation.
+    const isServed = sentTo !== ip || endpoints.includes(ip)
     if (end.verdict === 'delivered' && !isServed) {
       const { hostname } = getLastHop(path)
       return {

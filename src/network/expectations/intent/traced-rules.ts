@@ -8,7 +8,7 @@ import { findKubeTarget, INTENT_PROTOCOLS, type IntentRule } from '../../../sett
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
 import { untraceableReasons } from '../../forwarding/path-outcomes.ts'
-import { selectServiceAddress } from '../../forwarding/target-service.ts'
+import { listServiceEndpoints, selectServiceAddress } from '../../forwarding/target-service.ts'
 import { selectSourcePort } from './rule-packets.ts'
 import type { RuleGap, RuleSource, RuleTrace } from './rule-parts.ts'
 
@@ -20,6 +20,7 @@ interface TracePlan {
   readonly rule: IntentRule
   readonly sources: readonly RuleSource[]
   readonly traces: readonly RuleTrace[]
+  readonly endpoints: readonly string[]
   readonly gaps: readonly RuleGap[]
 }
 
@@ -61,7 +62,9 @@ export function planTraces(
   }
   if (senders.length * rule.targets.length > MAX_TRACES_PER_RULE)
     gaps.push({ item: '', reason: `it has over ${MAX_TRACES_PER_RULE} pairs to trace`, isLimit: true })
-  return { rule, sources: senders.map(({ source }) => source), traces, gaps }
+  const service = findKubeTarget(rule)
+  const endpoints = service ? listServiceEndpoints(network, service) : []
+  return { rule, sources: senders.map(({ source }) => source), traces, endpoints, gaps }
 }
 
 /** A scheduled trace may have a protocol or a port of its own. */
