@@ -13,6 +13,7 @@ import type { CheckSource } from './checks/check-source.ts'
 import { recordVerdicts } from './checks/verdict-recorder.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
+import { listSettledRemovals } from './leftovers.ts'
 import { NetworkGraph } from './network-graph.ts'
 import { NO_LOSS_UPDATE, toBriefSource } from './outages/loss-feed.ts'
 import { OutageRecorder } from './outages/recorder.ts'
@@ -159,6 +160,8 @@ export class AlertEngine {
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const acceptances = await store.readAcceptances()
     const now = getTime()
+    for (const { condition } of listSettledRemovals(saved.state.conditions.values(), acceptances, now))
+      events.dismissRemoval(condition)
     const router = new AlertRouter(settings, now)
     // The router in use has cached its results.
     if (router.signature !== this.router?.signature) this.router = router

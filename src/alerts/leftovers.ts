@@ -4,6 +4,7 @@ import type { StoredAlert } from '../protocol/alerts/alert.ts'
 import { isMeasuredLoss } from '../protocol/alerts/diagnosis.ts'
 import { isFlapping } from '../protocol/alerts/resolution-wait.ts'
 import { AGENT_CYCLE_MS, FLAPPING_PAUSE_MS, LEFTOVER_MS } from '../protocol/alerts/timing.ts'
+import type { Acceptance } from '../settings/acceptances/schema.ts'
 import type { ConditionTable } from './condition-table.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { listObjects } from './relations.ts'
@@ -11,6 +12,8 @@ import type { StepContext } from './step-context.ts'
 import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 const MAX_CLEARED_EFFECTS = 200
+/** For this long, undoing the acceptance of a removed object raises its alert again. */
+const REMOVAL_MEMORY_MS = 86_400_000
 
 /**
  * A link is repaired, and its session stays down. After `waitMs`, the session leaves the link's alert, to be
@@ -49,12 +52,30 @@ export function expireAcceptedMembers(conditions: ConditionTable, { now, hasAgen
   const isRepair = (member: TrackedCondition) =>
     member.isOriginal &&
     ['node-down', 'link-down'].includes(getKind(member)) &&
-    hasAgent(member.condition.hostname)
+    hasAgent(member.condition.hostname) &&
+    !member.condition.evidence?.isRemoval
   for (const members of Map.groupBy(accepted, ({ alertId }) => alertId).values()) {
     const expired = members.filter(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_MS)
     if (expired.some(isRepair)) releaseLeftovers(conditions, members, LEFTOVER_MS, now)
     for (const member of expired) conditions.delete(member)
   }
+}
+
+/**
+ * An interface was deleted, and an operator has accepted that for good. No recovery will ever end its
+ * condition, so its source is to drop it.
+ */
+export function listSettledRemovals(
+  members: Iterable<TrackedCondition>,
+  acceptances: readonly Acceptance[],
+  now: number,
+): TrackedCondition[] {
+  return [...members].filter(({ condition, isAccepted, acceptedBy }) => {
+    if (!isAccepted || !condition.evidence?.isRemoval) return false
+    const acceptance = acceptances.find(({ name }) => name === acceptedBy)
+    if (!acceptance || acceptance.until !== undefined) return false
+    return now - acceptance.created >= REMOVAL_MEMORY_MS
+  })
 }
 
 /** Deletes the ended members that a firing alert no longer needs. */

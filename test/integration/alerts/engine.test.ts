@@ -202,7 +202,7 @@ test('an acknowledgment ends no alert, and an acceptance ends that of a removed 
   expect(await listStates()).toEqual(['leaf01 acknowledged', 'leaf02 acknowledged'])
 
   const removed = (await readAlerts(handle)).find(({ hostname }) => hostname === 'leaf02')
-  const record = buildAlertAcceptance(removed.id, removed)
+  const record = { ...buildAlertAcceptance(removed.id, removed), created: now }
   await redis.admin.hset(handle.keys.control('acceptances'), record.name, JSON.stringify(record))
   await run(1)
   expect(await listStates()).toEqual(['leaf01 acknowledged', 'leaf02 resolved'])
@@ -210,6 +210,16 @@ test('an acknowledgment ends no alert, and an acceptance ends that of a removed 
   await run(20, createEngine())
   const fields = Object.keys(await store.readObservations()).map((field) => field.split(/[\t ]/)[2])
   expect(fields.sort()).toEqual(['alert', 'alert-ack'])
+
+  // The acceptance can be undone for a day. Then the object is forgotten.
+  const countAccepted = async () =>
+    (await redis.admin.hvals(handle.keys.control('alert-conditions'))).filter(
+      (text) => JSON.parse(text).isAccepted,
+    ).length
+  expect(await countAccepted()).toBe(1)
+  now += 86_400_000
+  await run(130)
+  expect(await countAccepted()).toBe(0)
 })
 
 test('an accepted condition outlives its alert and a failover, and pages when that is undone', async () => {
