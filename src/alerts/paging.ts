@@ -60,10 +60,10 @@ export function applyPagePolicy(
       ? followed
       : withDecision(followed, assessment, { open, worsening: describeWorsening() }, context)
   const page = decided.notification === alert.notification ? undefined : decided.notification
-  // A first page, or one to a further channel, tells only its own receivers.
-  const isReported = isOnset || (page !== undefined && (page.update !== undefined || !getLastPage(alert)))
+  // A page to a further channel leaves the others unaware of what is dropped by now.
+  const isPageToAll = page !== undefined && Object.keys(page.informed).every((name) => name in page.recipients)
   return {
-    row: { ...decided, ...drops.toRowFields(isReported, now) },
+    row: { ...decided, ...drops.toRowFields(isOnset || isPageToAll, now) },
     hasSpread: hasSpread && page?.update !== undefined,
   }
 }
