@@ -16,6 +16,7 @@ import {
   type NotedResponse,
   type Polled,
 } from './api-alerts.ts'
+import { describeInEffect } from './in-effect.ts'
 
 export interface AgentsResponse extends NotedResponse {
   readonly agents: readonly {
@@ -182,10 +183,11 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
   if (counted.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
   if (otherFindings.length + gaps.length + notSetUp.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
+  const basis = isModelOnly ? ', by the model alone' : ''
   // A check passes beside ports that a healthy network can leave unverified.
   const unverified = checks.flatMap((one) => (one.unknown > 0 ? one.check : []))
   return {
-    ...toVerdict('good', `The network ${is} healthy${isModelOnly ? ', by the model alone' : ''}`),
+    ...toVerdict('good', `The network ${is} healthy${basis}${describeCaveat(alerts.data, checks)}`),
     findings: [
       ...(open.length > 0 ? failures : ['No alerts']),
       `${pluralize(checks.length - failed.length, 'check')} passed`,
@@ -203,6 +205,13 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
 
 /** Such an alert is listed, but changes no verdict. Nor do the failures that it reports. */
 const isInformation = ({ severity }: ApiAlert): boolean => severity === 'INFO'
+
+/** A healthy verdict names what operators have quieted. The history and older sites have no counts. */
+function describeCaveat({ inEffect }: AlertsResponse, checks: readonly ApiCheckResult[]): string {
+  const parts = describeInEffect(inEffect).map(({ text }) => text)
+  if (!inEffect?.acceptances && checks.some(({ accepted }) => accepted)) parts.push('accepted failures')
+  return parts.length > 0 ? `, with ${new Intl.ListFormat('en-GB').format(parts)}` : ''
+}
 
 function describeAlerts(open: readonly ApiAlert[]): string[] {
   const firing = open.filter(isFiring).length

@@ -201,11 +201,21 @@ test('a verdict without probes says that it rests on the model alone', () => {
   })
 })
 
+test.each([
+  [0, 0, 'The network is healthy'],
+  [0, 1, 'The network is healthy, with 1 acceptance'],
+  [1, 2, 'The network is healthy, with 1 active silence and 2 acceptances'],
+])('a healthy verdict counts %d silences and %d acceptances', (silences, acceptances, headline) => {
+  const alerts = pollAlerts({ inEffect: { acknowledgments: 0, silences, acceptances } })
+  expect(evaluate({ alerts })).toMatchObject({ level: 'good', headline })
+})
+
 test('accepted failures are named, and only a rotten agent that nobody accepted is a fault', () => {
   const accepting = (check: string) =>
     withEvaluation({ checks: [{ ...toResult(check, 'passed'), accepted: 1 }] })
   expect(evaluate(accepting('bgp'))).toMatchObject({
     level: 'good',
+    headline: 'The network is healthy, with accepted failures',
     findings: expect.arrayContaining(['1 check with accepted failures: bgp']),
   })
   expect(evaluate({ ...accepting('agents'), agents: pollAgents('Fresh', 'Rotten') }).level).toBe('unknown')
