@@ -6,8 +6,8 @@ import { FakeFabric } from '../../support/notifier/fake-fabric.ts'
 import { fetchRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
 
-test('a replica closes alerts by command and by token, and its checks pass', {
-  timeout: 120_000,
+test('a replica closes alerts by command, by token and by a change, and its checks pass', {
+  timeout: 240_000,
 }, async () => {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.end())
@@ -17,6 +17,13 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   }
   await cluster.form()
   const network = new FakeFabric([]).toNetwork()
+  const addSubnet = (prefix: string) => {
+    network.address('leaf04', 'bridge', `${prefix}.1/24`)
+    const learned = network.rows('route').filter(({ row }) => row.prefix === '10.0.0.6/32' && !row.origin)
+    for (const { hostname, row } of learned)
+      network.put('route', hostname, { ...row, prefix: `${prefix}.0/24` })
+  }
+  addSubnet('10.1.30')
   const agents = startNetworkAgents(network, cluster)
   onTestFinished(() => agents.stop())
   const master = await cluster.master()
@@ -65,7 +72,8 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   for (const id of [route, mtu])
     await expect.poll(() => run('show audit')).toMatch(RegExp(`succeeded +netq accept alert id=${id}`))
 
-  const listNames = async () => JSON.parse(await run('show acceptances json')).acceptances.map(({ name }) => name)
+  const listNames = async () =>
+    JSON.parse(await run('show acceptances json')).acceptances.map(({ name }) => name)
   expect(await listNames()).toEqual([`alert-${mtu}`, `alert-${route}`])
   expect((await send(acknowledger, 'DELETE')).status).toBe(403)
   expect((await send(acceptor, 'DELETE')).status).toBe(200)
@@ -82,4 +90,33 @@ test('a replica closes alerts by command and by token, and its checks pass', {
   network.change('leaf01', 'swp51', { mtu: 9216 })
   agents.collect()
   await until('it has cleared', async () => /^known .* cleared /m.test(await run('show suppression')))
+
+  // A renumbering that is declared only at its end.
+  await cluster.startHistory()
+  await run('change begin renum nodes leaf04 silence 20m')
+  addSubnet('10.1.31')
+  network.drop('address', ({ row }) => row.address === '10.1.30.1/24')
+  network.drop('route', ({ row }) => String(row.prefix).startsWith('10.1.30.'))
+  agents.collect()
+  const silenced = await findAlert('10.1.30.0/24')
+  const ended = await netq('change end renum settle 2s expect address@leaf04 gap')
+  expect(ended.out, ended.err).toMatch(/^Change renum passed.*follows from a declared removal/s)
+  expect(await run('show acceptances')).toMatch(/^removal-renum +removed by change renum: address@leaf04 /m)
+  expect(await listNames()).not.toContain('change-renum')
+  await run('check reachability')
+  await run('unaccept removal-renum')
+  const restored = await findAlert('10.1.30.0/24')
+  const { alerts } = JSON.parse(await run('show alerts all json'))
+  const own = alerts.filter(({ summary }) => summary.includes('10.1.30.0/24'))
+  expect(Object.fromEntries(own.map(({ id, silenced }) => [id, silenced]))).toEqual({
+    [silenced]: true,
+    [restored]: false,
+  })
+
+  // The report of an open change loses the patterns that are withdrawn.
+  await run('change begin other expect check-reachability')
+  await expect.poll(async () => (await netq('check reachability')).status).toBe(0)
+  await run('unaccept change-other')
+  await expect.poll(async () => JSON.parse((await netq('change report other json')).out).expect).toEqual([])
+  await expect.poll(async () => (await netq('check reachability')).status).toBe(1)
 })
