@@ -13,6 +13,7 @@ const LINK_ERROR: ConditionClass = { scope: 'link', severity: 'ERROR' }
 const LINK_WARNING: ConditionClass = { scope: 'link', severity: 'WARNING' }
 const SESSION_ERROR: ConditionClass = { scope: 'session', severity: 'ERROR' }
 const SESSION_WARNING: ConditionClass = { scope: 'session', severity: 'WARNING' }
+const LOCAL_ERROR: ConditionClass = { scope: 'local', severity: 'ERROR' }
 const LOCAL_WARNING: ConditionClass = { scope: 'local', severity: 'WARNING' }
 
 /** ERROR if traffic is or may be lost. A check that is not listed is a local warning. */
@@ -35,7 +36,7 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
   addresses: SESSION_ERROR,
   reachability: { scope: 'path', severity: 'ERROR' },
   redundancy: { scope: 'path', severity: 'WARNING' },
-  sensors: { scope: 'local', severity: 'ERROR' },
+  sensors: LOCAL_ERROR,
 }
 
 /** The exceptions, keyed by check and test. `null` raises no condition. */
@@ -44,6 +45,14 @@ export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, Cond
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
   interfaces: { Autoneg: LINK_WARNING },
   reachability: { 'Lossy Links': LINK_ERROR },
+  cluster: {
+    // The cluster's events report these two at once.
+    'Writes, Copy, Quorum': null,
+    'Memory and Disk': null,
+    Certificate: LOCAL_ERROR,
+    Backups: LOCAL_ERROR,
+    Clock: LOCAL_ERROR,
+  },
   coverage: {
     // It repeats the failures of `agents`, whose alerts report them.
     'Agents Heard': null,
@@ -104,7 +113,10 @@ export const KINDS_BY_CHECK: Readonly<
   rip: ['session-down'],
   bfd: ['session-down'],
   tunnels: ['session-setting', { Handshakes: 'session-down' }],
-  evpn: ['overlay', { 'EVPN BGP Session': 'overlay-gap', 'Router MACs': 'overlay-gap' }],
+  evpn: [
+    'overlay',
+    { 'EVPN BGP Session': 'overlay-gap', 'Router MACs': 'overlay-gap', 'MAC Consistency': 'overlay-gap' },
+  ],
   vxlan: ['overlay', { 'BUM Replication': 'overlay-gap', 'Interface State': 'link-down' }],
   clag: ['redundancy'],
   vrrp: ['redundancy'],

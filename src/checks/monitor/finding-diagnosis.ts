@@ -27,22 +27,13 @@ const MAX_REMOTE_NODES = 20
 const ISIS_HELLO_MULTIPLIER = 10
 /** BIRD's, which does not report the configured one. */
 const DEFAULT_BGP_HOLD_TIME_MS = 240_000
-/** A failure of `check cluster` pages after this long, which no step of an upgrade or a failover takes. */
-const SERVER_HOLD_MS = 300_000
-/** The exceptions. After a downtime, the next backup waits for a timer of five minutes. */
-const SERVER_HOLD_MS_BY_TEST: Readonly<Record<string, number>> = {
-  Certificate: AFTERMATH_MS,
-  Clock: AFTERMATH_MS,
-  Backups: 600_000,
-}
 
 /** Diagnoses a finding that does not describe its own parts. */
 export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: NetworkState): Diagnosis {
   const { hostname, test, about, remoteVteps } = finding
   const kind = classifyKind(check, finding)
   // The servers' certificates end together, and all of them miss a backup of the master.
-  if (check === 'cluster')
-    return { kind, signatures: [`cluster ${test}`], holdMs: SERVER_HOLD_MS_BY_TEST[test] ?? SERVER_HOLD_MS }
+  if (check === 'cluster') return { kind, signatures: [`cluster ${test}`] }
   if (kind === 'session-down' && check === 'bgp') {
     const isShut = snapshot
       .findRows(bgpTable, hostname, 'peerName', about.peerName)

@@ -5,6 +5,7 @@ import type { NetworkModel } from '../../network/state/network-model.ts'
 import { describeDevice, type NetworkState } from '../../network/state/network-state.ts'
 import type { ContinuousCheckResult } from '../../protocol/alerts/alert.ts'
 import type { Wiring } from '../../protocol/alerts/diagnosis.ts'
+import { STABLE_MS } from '../../protocol/alerts/timing.ts'
 import {
   type CheckProgress,
   digestConditionKey,
@@ -14,16 +15,9 @@ import {
 } from '../../protocol/checks/continuous-checks.ts'
 import { toCheckName } from '../../protocol/query/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../protocol/read-model.ts'
-import {
-  type CheckFinding,
-  type CheckResult,
-  evaluateCheck,
-  type FailedCheck,
-  isAdvisory,
-  toFindingKey,
-  toVerdict,
-} from '../engine/evaluate.ts'
-import type { CheckSources } from '../engine/sources.ts'
+import { isSuppression } from '../../settings/acceptances/suppression.ts'
+import { type CheckFinding, type CheckResult, evaluateCheck, type FailedCheck } from '../engine/evaluate.ts'
+import type { CheckSources, MonitorSources } from '../engine/sources.ts'
 import { type CheckDefinition, type CheckTest, predictsPaths } from '../engine/types.ts'
 import { interfacesCheck } from '../interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../link-flaps.ts'
@@ -34,8 +28,12 @@ import { BaselineWatcher } from './baseline-watcher.ts'
 import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { PathWatcher } from './path-watcher.ts'
+import { ServerReports } from './server-report.ts'
+import { ServerView } from './server-view.ts'
 import { SuppressionWatcher } from './suppression-watcher.ts'
 import { type TestKind, TestSchedule } from './test-schedule.ts'
+import { sumTallies, toTestTally } from './test-tally.ts'
+import { ValidationViews, type ViewedOutcome, type ViewedTest } from './validation-views.ts'
 import { WiringWatcher } from './wiring-watcher.ts'
 
 /** A poll returns its results after this long, and leaves the remaining tests to the next one. */
@@ -73,15 +71,10 @@ interface MonitoredTest {
   readonly test: CheckTest
 }
 
-interface TestOutcome {
+interface TestOutcome extends ViewedOutcome {
   readonly time: number
-  readonly counts: CheckResult['tests'][number]
   /** The further failures that are accepted. */
   readonly accepted: number
-  /** Identifies the unknown findings, which several tests of a check may share. */
-  readonly unknownKeys: readonly string[]
-  /** True if an unknown finding counts toward the verdict. */
-  readonly isUndecided: boolean
   readonly findings: ReadonlyMap<string, readonly CheckFinding[]>
 }
 
@@ -95,7 +88,7 @@ interface CheckContext {
   readonly signature: string
 }
 
-/** Runs each test of `check all` again when data that it read changes. Calls must not overlap. */
+/** Runs each test again when data that it read changes. Calls must not overlap. */
 export class CheckMonitor {
   private readonly checks: readonly CheckDefinition[]
   private readonly live: LiveModel
@@ -104,6 +97,9 @@ export class CheckMonitor {
   private wiring = new WiringWatcher()
   private paths = new PathWatcher()
   private suppressions = new SuppressionWatcher()
+  private readonly servers = new ServerView()
+  private readonly serverReports = new ServerReports()
+  private readonly views = new ValidationViews()
   private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
@@ -129,7 +125,7 @@ export class CheckMonitor {
    * @param sequence counts the caller's polls. After a gap or a repeat, every test runs again. A poll that
    * has failed, as when a promotion closes the connection, continues under its own number.
    */
-  async poll(sequence: number, sources: CheckSources, at: number): Promise<CheckProgress> {
+  async poll(sequence: number, sources: MonitorSources, at: number): Promise<CheckProgress> {
     const { clock } = this
     const startedAt = clock.now()
     if (sequence !== this.nextSequence) this.reset()
@@ -137,6 +133,7 @@ export class CheckMonitor {
     const model = await this.followChanges()
     await this.refreshContext(sources, at)
     const now = clock.now()
+    if (sources.servers && this.servers.refresh(sources.servers, now)) this.schedule.makeDue('servers', now)
     const slowId = this.isSlowTurn ? this.schedule.findNext('slow', now) : undefined
     const { reports } = this.unsent
     let id = slowId ?? this.schedule.findNext('quick', now)
@@ -175,7 +172,7 @@ export class CheckMonitor {
     if (reports.length === 0 || hostnames.length <= MAX_UNDEFERRED_AGENTS)
       await this.baseline.takeCensus(getSnapshot, selector, hostnames, now)
     // After a start, the first verdict does not need what the learner finds.
-    const hasAllOutcomes = this.outcomes.size === this.tests.size
+    const hasAllOutcomes = [...this.tests].every(([id, entry]) => isExtra(entry) || this.outcomes.has(id))
     const wantsLearning = !hasQuick && hasAllOutcomes && this.baseline.isDue(now, this.context!.agents.length)
     const mayDelayReports = reports.length > 0 && this.context!.agents.length > MAX_UNDEFERRED_AGENTS
     const isLearning = wantsLearning && (!mayDelayReports || this.isLearningTurn)
@@ -191,16 +188,18 @@ export class CheckMonitor {
       [...this.tests].flatMap(([testId, { name }]) => (name === check ? testId : []))
     const bindingEdits = this.suppressions.listEdits(this.context!.acceptances, listTestIds, at)
     return {
-      tests: [...this.tests].map(([id, { name, test }]) => ({
+      tests: [...this.tests].map(([id, entry]) => ({
         id,
-        check: name,
-        test: test.name,
+        check: entry.name,
+        test: entry.test.name,
         isSlow: this.schedule.isSlow(id),
+        ...(isExtra(entry) && { isExtra: true }),
       })),
       reports,
       ...(!hasQuick && { watermark: at - this.schedule.measureLagMs(now) }),
       behind: this.schedule.listBehind(),
       results,
+      ...(hasAllOutcomes && { verdicts: this.views.listVerdicts((check) => this.listViewed(check, now)) }),
       ...(baselineEdit && { baselineEdit }),
       ...(bindingEdits.length > 0 && { bindingEdits }),
       ...(wiring && { wiring }),
@@ -208,6 +207,17 @@ export class CheckMonitor {
       hasMore: hasMore || this.isLearningTurn,
       dueInMs: Math.ceil(this.findDueTime(startedAt) - clock.now()),
     }
+  }
+
+  private listViewed(check: string, now: number): ViewedTest[] {
+    return [...this.tests].flatMap(([id, entry]) => {
+      if (entry.name !== check) return []
+      const isCurrent =
+        entry.check.target === 'servers'
+          ? this.servers.isCurrent(now)
+          : this.schedule.measureTestLagMs(id, now) <= STABLE_MS
+      return { ...entry, outcome: this.outcomes.get(id), isCurrent }
+    })
   }
 
   /** Returns when the next poll has work even if the log has no new entry. It may be in the past. */
@@ -275,7 +285,7 @@ export class CheckMonitor {
     return model
   }
 
-  private async refreshContext(sources: CheckSources, at: number): Promise<void> {
+  private async refreshContext(sources: MonitorSources, at: number): Promise<void> {
     const previous = this.context
     const now = this.clock.now()
     // A removed host must not be evaluated as a live one without rows.
@@ -299,7 +309,9 @@ export class CheckMonitor {
       Object.keys(info.leftOut ?? {}),
       ...describeDevice(info),
     ]
+    const viewSignature = this.views.update((await sources.validations?.()) ?? [])
     const signature = JSON.stringify([
+      viewSignature,
       statuses,
       agents.map(describeAgent),
       acceptances.signature,
@@ -316,13 +328,27 @@ export class CheckMonitor {
       intent: async () => intent,
     })
     this.schedule.setTests(
-      new Map([...this.tests].map(([id, { test }]) => [id, toTestKind(test, agents.length)])),
+      new Map([...this.tests].map(([id, entry]) => [id, toTestKind(entry, agents.length)])),
       now,
     )
     this.schedule.markChanged('all', now)
+    if (this.servers.view) this.schedule.makeDue('servers', now)
+    // A new suppression waits for every test of its check.
+    if (
+      previous &&
+      this.identifyPeriodicRecords(previous.acceptances) !== this.identifyPeriodicRecords(acceptances)
+    )
+      this.schedule.makeDue('periodic', now)
     const names = new Set([...this.tests.values()].map(({ name }) => name))
     for (const id of this.outcomes.keys()) if (!this.tests.has(id)) this.outcomes.delete(id)
     for (const name of this.results.keys()) if (!names.has(name)) this.results.delete(name)
+  }
+
+  private identifyPeriodicRecords({ records }: ActiveAcceptances): string {
+    const checks = [...this.tests.values()].flatMap(({ name, test }) => (test.keyword ? name : []))
+    return JSON.stringify(
+      records.filter(isSuppression).filter(({ selector }) => checks.includes(selector.check)),
+    )
   }
 
   /** Loads the small tables of all tests. */
@@ -369,12 +395,16 @@ export class CheckMonitor {
     const isSql = test.query !== undefined
     const costBefore = this.clock.cost(isSql)
     reads.clear()
-    const snapshot = await this.addTestData(test, model, small, sources)
+    const servers = check.target === 'servers' ? this.servers.view : undefined
+    const isIdle = test.keyword !== undefined && !hasSubjects(test, small)
+    const loaded = isIdle ? small : await this.addTestData(test, model, small, sources)
+    const snapshot = servers ? loaded.with({ servers }) : loaded
     const number = check.tests.indexOf(test)
     const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
     const { acceptances } = this.context!
     const matcher = new AcceptanceMatcher(acceptances, name, snapshot)
-    const hostnames = [...snapshot.hostnames, ...extraNodes]
+    const nodes = isIdle ? [] : [...snapshot.hostnames, ...extraNodes]
+    const hostnames = servers?.servers.map(({ server }) => server) ?? nodes
     let readsClock = test.usesHistory === true
     const observer = {
       onRead() {},
@@ -395,22 +425,29 @@ export class CheckMonitor {
       return { changedAt, conditions: earlier.report.conditions }
     })
     const result = snapshot.observe(observer, () => evaluate(snapshot, hostnames))
-    const { report, findings } = toReport(result, snapshot)
+    const { report: plainReport, findings } = toReport(result, snapshot)
+    const report = servers
+      ? this.serverReports.adapt(test.name, plainReport, result, snapshot, now)
+      : plainReport
     const failing = [...result.failed, ...result.accepted, ...result.suppressed]
     const unverified = result.unknownByTest.filter(({ listParts }) => listParts)
     this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances)
-    const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
-    const isUndecided = !result.unknownByTest.every(isAdvisory)
+    const selections = servers ? [] : this.views.listHostSelections(name, this.context!.agents)
+    const byHostList = new Map(
+      [...selections].map(([list, hosts]) => [
+        list,
+        toTestTally(evaluate(snapshot, isIdle ? [] : hosts), number),
+      ]),
+    )
     // A repair sends no alert that a deferred test could delay, and may have ended its failures too.
     if (findings.size < (this.outcomes.get(id)?.findings.size ?? 0))
       for (const [other, outcome] of this.outcomes)
         if (outcome.findings.size > 0) this.schedule.expedite(other, now)
     this.outcomes.set(id, {
       time: snapshot.at,
-      counts: result.tests[number]!,
+      ...toTestTally(result, number),
+      byHostList,
       accepted: result.accepted.length + result.suppressed.length,
-      unknownKeys,
-      isUndecided,
       findings,
     })
     const toInput = (table: string) => (model.isSelected(table) ? toSelectedInput(table) : table)
@@ -418,9 +455,11 @@ export class CheckMonitor {
     const isRepeated = test.usesHistory
       ? result.verdict !== 'passed' || failing.length > 0
       : test.selectRows && failing.length + findings.size > 0
-    const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
+    const isPeriodic = test.keyword !== undefined && !isIdle
+    const usualRefreshMs = isSql || isPeriodic || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
     const isPending = result.unknownByTest.some((finding) => finding.isPending)
-    const refreshMs = isRepeated || isPending ? FAILING_REFRESH_MS : usualRefreshMs
+    const refreshMs =
+      isRepeated || isPending || (isPeriodic && failing.length > 0) ? FAILING_REFRESH_MS : usualRefreshMs
     const costMs = this.clock.cost(isSql) - costBefore
     this.schedule.recordRun(
       id,
@@ -441,21 +480,12 @@ export class CheckMonitor {
 
   /** Counts like `check all`. Returns undefined if the check does not apply, or a test has yet to run. */
   private summarizeCheck(name: string): ContinuousCheckResult | undefined {
-    const tests = [...this.tests].filter(([, entry]) => entry.name === name)
+    const tests = [...this.tests].filter(([, entry]) => entry.name === name && !isExtra(entry))
     const outcomes = tests.flatMap(([id]) => this.outcomes.get(id) ?? [])
-    if (outcomes.length < tests.length) return undefined
-    const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0)
-    const judgedByTest = outcomes.map(({ counts }) => counts.judged)
-    const judged = tests[0]![1].check.hasDisjointTests ? sum(judgedByTest) : Math.max(...judgedByTest)
-    const accepted = sum(outcomes.map((outcome) => outcome.accepted))
-    const failed = sum(outcomes.map(({ counts }) => counts.failed))
-    const unknown = new Set(outcomes.flatMap(({ unknownKeys }) => unknownKeys)).size
+    if (tests.length === 0 || outcomes.length < tests.length) return undefined
+    const { verdict, judged, failed, unknown } = sumTallies(tests[0]![1].check, outcomes)
     if (judged + failed + unknown === 0) return undefined
-    const verdict = toVerdict(
-      judged,
-      failed,
-      outcomes.some(({ isUndecided }) => isUndecided),
-    )
+    const accepted = outcomes.reduce((total, outcome) => total + outcome.accepted, 0)
     return {
       check: name,
       verdict,
@@ -470,7 +500,17 @@ export class CheckMonitor {
 
 const findsLosses = ({ name, test }: MonitoredTest): boolean => name === 'reachability' && predictsPaths(test)
 
-function toTestKind(test: CheckTest, agentCount: number): TestKind {
+/** True for a test that `check all` does not run. */
+const isExtra = ({ check, test }: MonitoredTest): boolean =>
+  check.target === 'servers' || test.keyword !== undefined
+
+/** False if no node has a row in the table whose rows the test judges. Its large tables are then not read. */
+const hasSubjects = ({ needs: [table] }: CheckTest, snapshot: NetworkState): boolean =>
+  snapshot.hostnames.some((hostname) => snapshot.getLastKnownRows(table!, hostname).length > 0)
+
+function toTestKind({ check, test }: MonitoredTest, agentCount: number): TestKind {
+  if (check.target === 'servers') return 'servers'
+  if (test.keyword !== undefined) return 'periodic'
   const { isLocal, isDeferred, usesHistory, query } = test
   // The history has a change only some seconds later, so an earlier run would read it for nothing.
   if (usesHistory || (isDeferred && agentCount > MAX_UNDEFERRED_AGENTS)) return 'deferred'
@@ -484,17 +524,16 @@ const listStatuses = (agents: readonly AgentRecord[], health: StoreHealth, at: n
     .map(({ status, deviceState }) => deviceState ?? status)
     .join()
 
-/** Lists the tests that `check all` runs on the nodes. Events report on the servers. */
 async function listTests(
   checks: readonly CheckDefinition[],
-  sources: CheckSources,
+  sources: MonitorSources,
 ): Promise<Map<string, MonitoredTest>> {
   const tests = new Map<string, MonitoredTest>()
-  for (const declared of checks.filter(({ target }) => target === undefined)) {
+  for (const declared of checks.filter(({ target }) => target === undefined || sources.servers)) {
     const check = declared === interfacesCheck ? RECENT_INTERFACES_CHECK : await declared.prepare?.(sources)
     const entry = { name: toCheckName(declared.line), check: check ?? declared }
     for (const test of entry.check.missingInput ? [] : entry.check.tests)
-      if (test.keyword === undefined) tests.set(formatTestId(entry.name, test.name), { ...entry, test })
+      tests.set(formatTestId(entry.name, test.name), { ...entry, test })
   }
   return tests
 }

@@ -292,7 +292,8 @@ test('a poll that exceeds MAX_POLL_MS leaves its other tests to the next', async
   const { ran } = await new Rig().run()
   const slow = new Rig()
   slow.msPerReading = readLimit('MAX_POLL_MS') + 1
-  expect(new Set((await slow.run()).ran)).toEqual(new Set(ran))
+  // On its clock, the minute passes after which MAC Consistency first runs.
+  expect(new Set((await slow.run()).ran)).toEqual(new Set([...ran, 'evpn\tMAC Consistency']))
   expect(slow.sequence).toBeGreaterThanOrEqual(ran.length)
 })
 

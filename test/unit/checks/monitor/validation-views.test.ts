@@ -1,0 +1,204 @@
+import { describe, expect, test, vi } from 'vitest'
+import { CheckConditions } from '../../../../src/alerts/checks/check-conditions.ts'
+import { LiveModel } from '../../../../src/checks/monitor/live-model.ts'
+import { CheckMonitor } from '../../../../src/checks/monitor/monitor.ts'
+import type { AlertCondition } from '../../../../src/protocol/alerts/condition.ts'
+import type { CheckProgress } from '../../../../src/protocol/checks/continuous-checks.ts'
+import { serverStatuses } from '../../../../src/protocol/messages/server-status.ts'
+import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
+import { LocalHistory } from '../../../../src/query/core/time-range.ts'
+import { withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { HOUR, healthyServer, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
+
+const ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
+const none = async () => []
+
+function createFabric(): FakeNetwork {
+  const network = new FakeNetwork().node('spine01', '10.0.0.9')
+  for (const n of [1, 2])
+    network.node(`leaf0${n}`, `10.0.0.${n}`).routed(`leaf0${n}`, 'swp51', 'spine01', `swp${n}`)
+  return network.change('leaf01', 'swp51', { mtu: 1500 })
+}
+
+/** The monitor with the sources of a server, polled every five seconds. */
+class Rig {
+  readonly network: FakeNetwork
+  readonly conditions: CheckConditions
+  custom = []
+  /** Overrides the state of the last server. */
+  lastServer: object = {}
+  readServers = async () => {
+    const servers = ADDRESSES.map((address, i) => healthyServer(address, i === 0 ? 'master' : 'replica'))
+    return {
+      self: ADDRESSES[0],
+      formed: true,
+      servers: servers.with(2, { ...servers[2], ...this.lastServer }),
+    }
+  }
+  progress: CheckProgress
+  private now = 0
+  private sequence = 0
+  private readonly monitor = new CheckMonitor(ALL_CHECKS, new LiveModel(async () => true), {
+    now: () => this.now,
+    cost: () => 0,
+  })
+
+  constructor(network = createFabric(), stored: readonly AlertCondition[] = []) {
+    this.network = network
+    this.conditions = new CheckConditions(stored)
+  }
+
+  async run(seconds = 10, store = this.network.reader()): Promise<this> {
+    const sources = {
+      store,
+      history: new LocalHistory('/nowhere', 'ts01'),
+      acceptances: none,
+      intent: none,
+      customChecks: none,
+      blueprint: async () => undefined,
+      validations: async () => withBuiltinValidations(this.custom),
+      servers: () => this.readServers(),
+    }
+    for (let second = 0; second < seconds; second += 5) {
+      this.now += 5 * SECOND
+      do {
+        this.progress = await this.monitor.poll(this.sequence++, sources, NOW)
+        this.conditions.update(this.progress)
+      } while (this.progress.hasMore)
+    }
+    return this
+  }
+
+  add(check: string, args: object): this {
+    this.custom = [{ name: 'own', created: 1, by: 'alice', check, every: HOUR, args }]
+    return this
+  }
+
+  getVerdict(name: string) {
+    return this.progress.verdicts![`validation ${name}`]
+  }
+
+  list(check: string): AlertCondition[] {
+    return this.conditions.listActive().filter(({ name }) => name === check)
+  }
+}
+
+test.each([
+  [{}, 'failed'],
+  [{ include: true, tests: '0' }, 'failed'],
+  [{ exclude: true, tests: '0' }, 'passed'],
+  [{ hostnames: 'leaf02' }, 'passed'],
+  [{ hostnames: 'leaf*', include: true, tests: '0' }, 'failed'],
+  [{ hostnames: 'leaf02,nosuch' }, 'unknown'],
+])('a validation with %o agrees with the check', async (args, verdict) => {
+  const rig = await (await new Rig().run()).add('mtu', args).run()
+  const { body } = await show(
+    { question: 'check-mtu', args: { ...args, json: true } },
+    rig.network.reader(),
+    NOW,
+  )
+  const { judged, failedNodes, unknownNodes, ...checked } = JSON.parse(body)
+  expect(checked.verdict).toBe(verdict)
+  expect(rig.getVerdict('own')).toMatchObject({
+    verdict,
+    judged,
+    failed: failedNodes.length,
+    unknown: unknownNodes.length,
+  })
+})
+
+test('describes the first failure, or why the arguments select nothing', async () => {
+  const rig = await new Rig().add('mtu', { include: true, tests: '99' }).run()
+  expect(rig.getVerdict('mtu').what).toBe('spine01 swp1 leaf01 swp51: MTU Mismatch (9216, 1500)')
+  expect(rig.getVerdict('own')).toMatchObject({ verdict: 'unknown', what: expect.stringContaining('99') })
+})
+
+describe('check cluster', () => {
+  const expiring = { certificateEnd: NOW + HOUR }
+
+  test('passes on healthy servers, and is no part of the results of check all', async () => {
+    const rig = await new Rig().run()
+    expect(rig.getVerdict('upkeep')).toMatchObject({ verdict: 'passed', judged: 3, asked: 'include 2-4' })
+    expect(rig.progress.results.map(({ check }) => check)).not.toContain('cluster')
+    expect(rig.conditions.listPendingChecks()).toEqual([])
+  })
+
+  test.each([
+    ['an expiring certificate', expiring, 60, 'ERROR'],
+    ['a wrong clock', { clock: NOW + HOUR }, 60, 'ERROR'],
+    ['an overdue backup', { backups: { every: 300_000, since: 0, last: NOW - HOUR } }, 600, 'ERROR'],
+    ['a notifier that hangs', { notifierSilentSeconds: 60 }, 300, 'WARNING'],
+  ])('raises an alert for %s that lasts', async (_, state, seconds, severity) => {
+    const rig = Object.assign(new Rig(), { lastServer: state })
+    expect((await rig.run(seconds)).list('cluster')).toEqual([])
+    expect(rig.getVerdict('cluster').verdict).toBe('failed')
+    const [condition] = (await rig.run(40)).list('cluster')
+    expect(condition).toMatchObject({ hostname: ADDRESSES[2], severity })
+    rig.lastServer = {}
+    expect((await rig.run(40)).conditions.isCleared(condition)).toBe(true)
+  })
+
+  test.each([
+    { status: serverStatuses.create('unreachable', {}) },
+    { status: serverStatuses.create('no-quorum') },
+    { room: { memoryUsed: 1, memoryMax: 100, diskFree: 1, diskTotal: 100 } },
+  ])('leaves %j to the events of the cluster', async (state) => {
+    const rig = await Object.assign(new Rig(), { lastServer: state }).run(700)
+    expect(rig.getVerdict('cluster').verdict).not.toBe('passed')
+    expect(rig.list('cluster')).toEqual([])
+  })
+
+  test('clears nothing for a server that is down, or after a restart', async () => {
+    const rig = await Object.assign(new Rig(), { lastServer: expiring }).run(100)
+    const [condition] = rig.list('cluster')
+    rig.lastServer = { status: serverStatuses.create('unreachable', {}) }
+    expect((await rig.run(40)).conditions.isCleared(condition)).toBe(false)
+    const restarted = Object.assign(new Rig(createFabric(), [condition]), { lastServer: expiring })
+    expect((await restarted.run()).conditions.isCleared(condition)).toBe(false)
+  })
+
+  test('becomes unknown, and delays no other test, while cts-auth hangs', async () => {
+    const rig = await new Rig().run()
+    rig.readServers = () => new Promise(() => {})
+    await rig.run(100)
+    expect([rig.getVerdict('upkeep').verdict, rig.getVerdict('mtu').verdict]).toEqual(['unknown', 'failed'])
+  })
+})
+
+describe('check evpn mac-consistency', () => {
+  /** Two VTEPs with a host each, of which neither has learned the other's. */
+  function createOverlay(): FakeNetwork {
+    const network = createFabric()
+    for (const n of [1, 2]) {
+      const leaf = `leaf0${n}`
+      network.put('evpn', leaf, { vni: 10, type: 'L2', vtepIp: `10.0.0.${n}` })
+      network.put('vxlan', leaf, { interface: 'vni10', vni: 10, vlan: 10, vtepIp: `10.0.0.${n}` })
+      network.put('link', leaf, { interface: 'vni10', type: 'vxlan', state: 'up', master: 'bridge' })
+      const mac = { macAddress: `00:02:00:00:00:0${n}`, vlan: 10, bridge: 'bridge' }
+      network.put('mac', leaf, { ...mac, remote: false, origin: false })
+    }
+    return network
+  }
+
+  test('first runs after a minute, and raises an alert without changing the result of check evpn', async () => {
+    const rig = await new Rig(createOverlay()).run(30)
+    const listOwn = () => rig.list('evpn').filter(({ item }) => item.testId.endsWith('MAC Consistency'))
+    const before = rig.getVerdict('evpn')
+    expect(listOwn()).toEqual([])
+    await rig.run(40)
+    expect(listOwn().map(({ message }) => message)).toEqual([
+      'leaf01 VNI 10: EVPN: no MACs learned from VTEP 10.0.0.2',
+      'leaf02 VNI 10: EVPN: no MACs learned from VTEP 10.0.0.1',
+    ])
+    expect(rig.getVerdict('evpn')).toEqual(before)
+  })
+
+  test('reads no MAC addresses in a network without EVPN', async () => {
+    const rig = await new Rig().run(30)
+    const store = rig.network.reader()
+    const reads = [vi.spyOn(store, 'rows'), vi.spyOn(store, 'scan')]
+    await rig.run(60, store)
+    expect(reads.flatMap(({ mock }) => mock.calls.flatMap(([tables]) => tables))).not.toContain('mac')
+  })
+})
