@@ -19,6 +19,7 @@ import { isSuppression } from '../../settings/acceptances/suppression.ts'
 import { type CheckFinding, type CheckResult, evaluateCheck, type FailedCheck } from '../engine/evaluate.ts'
 import type { CheckSources, MonitorSources } from '../engine/sources.ts'
 import { type CheckDefinition, type CheckTest, predictsPaths } from '../engine/types.ts'
+import { isIntentTest } from '../flows/intent-rules.ts'
 import { interfacesCheck } from '../interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../link-flaps.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
@@ -447,6 +448,7 @@ export class CheckMonitor {
       time: snapshot.at,
       ...toTestTally(result, number),
       byHostList,
+      ...(isIntentTest(test) && { byTrace: test.tallyTraces(snapshot) }),
       accepted: result.accepted.length + result.suppressed.length,
       findings,
     })
