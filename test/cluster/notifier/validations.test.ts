@@ -133,11 +133,11 @@ test('built-in validations have results without notifications, and each server c
     expect((await cluster.netq('ts02', 'show', 'validation', 'upkeep')).out).toMatch(
       /^upkeep +cluster +unknown .* first backup has not run yet$/m,
     )
+    expect((await cluster.netq('ts02', 'show', 'trace', 'summary')).out).toMatch(
+      /-\nweb +trace +unknown .*leaf01.*\n$/,
+    )
     return true
   })
-  expect((await cluster.netq('ts02', 'show', 'trace', 'summary')).out).toMatch(
-    /-\nweb +trace +unknown .*leaf01.*\n$/,
-  )
   expect(await cluster.netq('ts02', 'del', 'trace', 'web')).toMatchObject({ status: 0 })
   expect(listFaults()).toEqual([])
 })
