@@ -74,7 +74,7 @@ interface MonitoredTest {
 
 interface TestOutcome extends ViewedOutcome {
   readonly time: number
-  /** The further failures that are accepted. */
+  /** The further failures, whose alerts are accepted. */
   readonly accepted: number
   readonly findings: ReadonlyMap<string, readonly CheckFinding[]>
 }
@@ -449,7 +449,7 @@ export class CheckMonitor {
       ...toTestTally(result, number),
       byHostList,
       ...(isIntentTest(test) && { byTrace: test.tallyTraces(snapshot) }),
-      accepted: result.accepted.length + result.suppressed.length,
+      accepted: result.accepted.length,
       findings,
     })
     const toInput = (table: string) => (model.isSelected(table) ? toSelectedInput(table) : table)
