@@ -1,4 +1,4 @@
-/** Lists the agents, readers and channels that an upgrade affects, by querying the installed release's CLI. */
+/** Lists the agents, readers and channels that an upgrade affects, from the installed release's CLI. */
 import { execFile } from 'node:child_process'
 import { naturalCompare } from '../../base/text/format/natural-sort.ts'
 import { parseJsonObject } from '../../base/text/parse/json.ts'

@@ -100,7 +100,7 @@ export class NotifierStore {
     return readSettledTime({ redis: this.redis, keys: this.keys }, toSettledTime(Date.now()))
   }
 
-  /** Returns true until the migration, if a server of the last release would evaluate alerts and send none. */
+  /** True until the migration, if a server of the last release would evaluate alerts and send none. */
   async mayWithholdAlerts(): Promise<boolean> {
     const [format, mode] = await this.redis.hmget(this.keys.cluster, 'format', 'alert-notifications')
     return isUnmigrated(format) && mode !== 'on'
