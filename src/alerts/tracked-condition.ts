@@ -90,12 +90,22 @@ export function listReported(members: Iterable<TrackedCondition>, source: string
     .map(({ condition }) => ({ ...condition, key: condition.diagnosis?.partOf ?? condition.key }))
 }
 
+/** The same rule may later drop the packets of a further sender, to a further host, or of a further flow. */
+const listFilterVictims = ({ loss, flows = [] }: Diagnosis): Set<string> =>
+  new Set([
+    ...(loss?.from ?? []).map((name) => `from ${name}`),
+    ...(loss?.to ?? []).map((name) => `to ${name}`),
+    ...(loss?.victims ?? []).map((name) => `victim ${name}`),
+    ...flows,
+  ])
+
 /** An operator accepts what the alert showed, and no more. */
 export function isWorse(current: AlertCondition, accepted: AlertCondition): boolean {
   const now = getDiagnosis(current)
   const then = getDiagnosis(accepted)
   if (now.kind !== then.kind) return getCausalRank(current) < getCausalRank(accepted)
   if (current.scope === 'local') return getSeverityRank(current.severity) > getSeverityRank(accepted.severity)
+  if (now.isFilter) return !listFilterVictims(now).isSubsetOf(listFilterVictims(then))
   const listVictims = ({ kind, loss, doubt, gap, cutBy }: Diagnosis) =>
     new Set(kind === 'drop' || doubt ? (loss ?? doubt)?.to : cutBy === undefined ? gap?.nodes : [])
   return !listVictims(now).isSubsetOf(listVictims(then))

@@ -35,6 +35,13 @@ describe('a rule that drops what an allowlist leaves to it', () => {
     expect(listUpdates(pipeline)).toEqual(UPDATES)
   })
 
+  test('pages for a further host after it was accepted', async () => {
+    const pipeline = await start()
+    pipeline.accepted.add('1')
+    await pipeline.run(5)
+    expect((await pipeline.report(block(...MORE)).run(6)).pages).toHaveLength(2)
+  })
+
   test('does not page for a loss of a moment, and only once for a host that comes and goes', async () => {
     const pipeline = await start()
     await pipeline.report(block(...MORE)).run(2)
