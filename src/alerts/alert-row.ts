@@ -33,13 +33,13 @@ export function describeAlert(
   const faults = listOwnFaults(members)
   const cause = context.findCause(stored.id) ?? stored.cause
   const subject = describeSubject(faults, cause, context.hasAgent)
-  const plannedOn = findPlannedNode(stored, members, context, impact.fixedSeverity)
+  const plannedOn = findPlannedNode(stored, members, context, impact.conditionSeverity)
   const { plannedOn: _, ...unplanned } = withImpact(listed, members, impact)
   const located = withNode({ ...unplanned, ...(plannedOn && { plannedOn }) }, subject.hostname, context)
   const explained = withCause(located, cause, faults[0]![0]!)
 
   const parts = { subject, faults, current, impact }
-  const silence = findSilenceReason(stored, members, context, impact.fixedSeverity)
+  const silence = findSilenceReason(stored, members, context, impact.conditionSeverity)
   const hasSilenceEnded = stored.notification?.silenced === true && !silence
   // The wording is fixed by the first page, so that all receivers call the alert the same.
   const mayReword = isNew(stored, now) || hasSilenceEnded || needsCorrection(stored, members, subject)

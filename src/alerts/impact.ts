@@ -11,8 +11,8 @@ const ENDS_OF_ONE_PATH = 2
 /** What the conditions of an alert mean for users. */
 export interface Impact {
   readonly severity: Severity
-  /** The highest severity of a condition, which is the alert's own with `alert-severity fixed`. */
-  readonly fixedSeverity: Severity
+  /** The highest severity of a condition, whatever its impact. */
+  readonly conditionSeverity: Severity
   /** The nodes that are cut off, end hosts first. */
   readonly affected: readonly string[]
   /** True if they have lost the Internet, and still reach most of each other. */
@@ -46,7 +46,7 @@ export function findPagedLoss(member: TrackedCondition, graph: NetworkGraph): Tr
 
 /** @param members at least one */
 export function measureExtent(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
-  const fixedSeverity = SEVERITIES.findLast((level) =>
+  const conditionSeverity = SEVERITIES.findLast((level) =>
     members.some(({ condition }) => condition.severity === level),
   )!
   const losses = members.flatMap((member) => findPagedLoss(member, graph) ?? [])
@@ -66,8 +66,8 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
   const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
   const lostNodes = new Set(losses.flatMap(({ to }) => to.filter((name) => !parsePrefix(name))))
   return {
-    severity: hasNewLoss ? 'CRITICAL' : isHarmless ? 'INFO' : isOnlyHosts ? 'WARNING' : fixedSeverity,
-    fixedSeverity,
+    severity: hasNewLoss ? 'CRITICAL' : isHarmless ? 'INFO' : isOnlyHosts ? 'WARNING' : conditionSeverity,
+    conditionSeverity,
     isInternetOutage: senders.size > 2 * lostNodes.size,
     affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),

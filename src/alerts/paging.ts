@@ -61,7 +61,8 @@ export function applyPagePolicy(
       : withDecision(followed, assessment, { open, worsening: describeWorsening() }, context)
   const page = decided.notification === alert.notification ? undefined : decided.notification
   // A page to a further channel leaves the others unaware of what is dropped by now.
-  const isPageToAll = page !== undefined && Object.keys(page.informed).every((name) => name in page.recipients)
+  const isPageToAll =
+    page !== undefined && Object.keys(page.informed).every((name) => name in page.recipients)
   return {
     row: { ...decided, ...drops.toRowFields(isOnset || isPageToAll, now) },
     hasSpread: hasSpread && page?.update !== undefined,
@@ -78,7 +79,7 @@ function withDecision(
     open,
     faults,
     severity: getPageSeverity(alert),
-    conditionSeverity: impact.fixedSeverity,
+    conditionSeverity: impact.conditionSeverity,
     isSilenced: silence !== undefined,
   })
   const { notification, hold } = decidePage(alert, {

@@ -6,8 +6,6 @@ import { AFTERMATH_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
 import { carrierTable, countMissedLosses } from '../tables/link/carrier.ts'
 import { isCabledPort, linkTable, toLinkEvent } from '../tables/link/link.ts'
 
-export { MAX_BOUNCE_PAUSE_MS }
-
 /** This many bounces in a row are flapping, until the link has been quiet for the longest pause. */
 const MIN_BOUNCES = 3
 /** The time that the history must cover to show the slowest such run. */

@@ -6,17 +6,12 @@ import { Baseline } from '../network/expectations/baseline.ts'
 import { findAbsenceExcuse } from '../network/expectations/host-ports.ts'
 import { memoizeByHost } from '../network/state/host-memo.ts'
 import type { NetworkState } from '../network/state/network-state.ts'
+import { MAX_BOUNCE_PAUSE_MS } from '../protocol/alerts/resolution-wait.ts'
 import { parseStoredRow } from '../store/read/stored-row.ts'
 import type { StoredRow } from '../tables/core/table.ts'
 import { carrierTable } from '../tables/link/carrier.ts'
 import { isBondType, isCabledPort, linkTable } from '../tables/link/link.ts'
-import {
-  BOUNCE_RUN_MS,
-  type CarrierLoss,
-  findBounceRun,
-  MAX_BOUNCE_PAUSE_MS,
-  readCarrierLosses,
-} from './carrier-losses.ts'
+import { BOUNCE_RUN_MS, type CarrierLoss, findBounceRun, readCarrierLosses } from './carrier-losses.ts'
 import { toInterfaceSubject } from './engine/link-pairs.ts'
 import { toFinding } from './engine/row-tests.ts'
 import type { CheckSources } from './engine/sources.ts'
