@@ -30,6 +30,7 @@ import { observeServices } from '../flows/service-flows.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { evaluatePairs, forwardingTest } from '../reachability/forwarding-paths.ts'
 import { largePacketsTest, observeLargePackets } from '../reachability/large-packets.ts'
+import { neededHostsTest } from '../reachability/needed-hosts.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
@@ -116,7 +117,7 @@ export function planRemoval(
   name: string | undefined,
 ): BaselineEditReply {
   const removals = new DeclaredRemovals(snapshot, change)
-  return planLosses(snapshot, (finding) => removals.select(finding.listLosses!()), [], name)
+  return planLosses(snapshot, (finding) => removals.select(finding.listLosses!()), [neededHostsTest], name)
 }
 
 type PartSelector = (...finding: Parameters<LossSelector>) => readonly Loss[]

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
-import { toDiscardKey, toRouteKey } from '../../../../src/network/expectations/baseline-keys.ts'
+import {
+  toDiscardKey,
+  toRouteKey,
+  toTransientKey,
+} from '../../../../src/network/expectations/baseline-keys.ts'
 import { readLimit } from '../../../support/limits.ts'
 
 const ROUTE = toRouteKey('default', '10.1.0.0/24')
@@ -27,6 +31,15 @@ test('undoing puts back what was removed, takes out what was added, and leaves n
   expect([ROUTE, DISCARD].map((key) => accepted.expectations.has(key))).toEqual([false, true])
   const withoutRevision = ({ rows }: Baseline) => [...rows].filter(([key]) => key !== 'revision')
   expect(withoutRevision(undo(accepted, 'a'))).toEqual(withoutRevision(LEARNED))
+})
+
+test('undoing takes back that a host comes and goes', () => {
+  const mark = toTransientKey({ hostname: 'leaf01', interface: 'swp7', mac: '02:00:00:00:00:07' })
+  const accepted = accept(LEARNED, 'a', [mark, ['leaf01']])
+  expect([accepted, undo(accepted, 'a')].map(({ expectations }) => expectations.has(mark))).toEqual([
+    true,
+    false,
+  ])
 })
 
 test('undoing keeps what has been learned and accepted since', () => {
