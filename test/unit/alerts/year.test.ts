@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { appendSilence } from '../../../src/notifier/config/silence-edits.ts'
 import { toSilence } from '../../../src/protocol/notifier/silence.ts'
+import { MAX_ACCEPTANCES } from '../../../src/settings/acceptances/schema.ts'
 import { toTestTimeout } from '../../setup/background.ts'
 import { readLimit } from '../../support/limits.ts'
 import { simulateCluster } from '../../support/notifier/simulated-cluster.ts'
@@ -19,6 +20,8 @@ const LIMITED = [
 ]
 
 function findAllowance(name) {
+  // The acceptance of a removed host stays, so that it can be undone. The store limits their number.
+  if (name === 'ActiveAcceptances.records') return MAX_ACCEPTANCES
   const [, limit] = LIMITED.find(([pattern]) => pattern.test(name)) ?? []
   return limit ? readLimit(limit) : MAX_GROWTH_ENTRIES
 }
