@@ -8,7 +8,7 @@ import {
   type VerdictState,
 } from '../../protocol/checks/verdict-record.ts'
 
-/** The description of a finding may contain its age, which changes with every run. */
+/** For a description in which only numbers have changed. It may contain an age, which does in every run. */
 const DESCRIPTION_MS = 600_000
 const BEST_TO_WORST = ['passed', 'unknown', 'failed']
 
@@ -52,11 +52,13 @@ function findEndedGap(state: VerdictState, now: number): VerdictGap | undefined 
 function getHoldMs(last: VerdictRecord, next: Verdict): number {
   const worsening = BEST_TO_WORST.indexOf(next.verdict) - BEST_TO_WORST.indexOf(last.verdict)
   if (worsening > 0 || last.every !== next.every) return 0
-  if (worsening < 0) return STABLE_MS
+  if (worsening < 0 || omitNumbers(last.what) !== omitNumbers(next.what)) return STABLE_MS
   if (last.judged !== next.judged || last.failed !== next.failed || last.unknown !== next.unknown)
     return BATCH_MS
   return last.what === next.what ? Infinity : DESCRIPTION_MS
 }
+
+const omitNumbers = (text = '') => text.replaceAll(/\d+/g, '')
 
 /** Only a pass ends a failure. */
 function toRecord(verdict: Verdict, last: VerdictRecord | undefined, at: number): VerdictRecord {

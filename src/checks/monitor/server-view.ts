@@ -4,7 +4,7 @@ import type { ClusterView } from '../../protocol/cluster/local-api.ts'
 const READ_INTERVAL_MS = 30_000
 const RETRY_INTERVAL_MS = 5000
 /** Allows for one reading that fails, as during a restart of cts-auth. */
-const MAX_AGE_MS = 2 * READ_INTERVAL_MS
+const MAX_AGE_MS = 60_000
 
 /**
  * Reads the state of the servers for the tests of `check cluster`. No poll waits for it, because cts-auth may

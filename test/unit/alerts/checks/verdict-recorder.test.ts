@@ -34,7 +34,8 @@ test('writes only changes: a failure at once, and its end when it is ten seconds
 test.each<[string, (second: number) => Verdict, number]>([
   ['the verdict', (second) => [passed, unknown, failed][second % 3]!, 3 * 360],
   ['a count', (second) => ({ ...passed, judged: second + 1 }), 120],
-  ['the description', (second) => ({ ...failed, what: `silent for ${second}s` }), 6],
+  ['the reason', (second) => ({ ...failed, what: ['down', 'idle', 'shut'][second % 3] }), 360],
+  ['an age', (second) => ({ ...failed, what: `silent for ${second}s` }), 6],
 ])('bounds the records of an hour in which %s changes every second', (_, getVerdict, limit) => {
   const { length } = play(3600, getVerdict).written
   expect(length).toBeLessThanOrEqual(limit)

@@ -8,6 +8,7 @@ import { serverStatuses } from '../../../../src/protocol/messages/server-status.
 import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import { withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
+import { readLimit } from '../../../support/limits.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { HOUR, healthyServer, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 
@@ -114,6 +115,13 @@ test('describes the first failure, or why the arguments select nothing', async (
   expect(rig.getVerdict('own')).toMatchObject({ verdict: 'unknown', what: expect.stringContaining('99') })
 })
 
+test('cuts a description at MAX_DESCRIPTION_CHARS', async () => {
+  const limit = readLimit('MAX_DESCRIPTION_CHARS')
+  const rig = await new Rig().add('mtu', { hostnames: 'a'.repeat(limit) }).run()
+  expect(rig.getVerdict('own').what).toMatch(/^a{400}/)
+  expect(rig.getVerdict('own').what.length).toBeLessThanOrEqual(limit + 3)
+})
+
 describe('check cluster', () => {
   const expiring = { certificateEnd: NOW + HOUR }
 
@@ -161,7 +169,9 @@ describe('check cluster', () => {
   test('becomes unknown, and delays no other test, while cts-auth hangs', async () => {
     const rig = await new Rig().run()
     rig.readServers = () => new Promise(() => {})
-    await rig.run(100)
+    await rig.run(readLimit('MAX_AGE_MS') / SECOND - 10)
+    expect(rig.getVerdict('upkeep').verdict).toBe('passed')
+    await rig.run(10)
     expect([rig.getVerdict('upkeep').verdict, rig.getVerdict('mtu').verdict]).toEqual(['unknown', 'failed'])
   })
 })
