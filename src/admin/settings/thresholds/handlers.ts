@@ -68,7 +68,7 @@ function describeSaved({ name, channels, severity, isActive }: ThresholdRule): C
 
 async function describeUnreached(deps: SettingsDeps, rule: ThresholdRule): Promise<CommandResult[]> {
   const stored = await readControlHash(await openLocalStore(deps), channelsSection.hash)
-  const channels = listUnreachedChannels(rule, channelsSection.read(stored))
+  const channels = listUnreachedChannels(rule, channelsSection.read(stored, { settings: stored }))
   return channels.length > 0 ? [commandResults.create('tca-unreached', { name: rule.name, channels })] : []
 }
 
