@@ -86,7 +86,7 @@ export function renderRestApiPage(): string {
     return operation ? [{ operation, command }] : []
   })
   const queries = [...Map.groupBy(endpoints, ({ operation }) => operation).values()].map(([first]) => first!)
-  if (queries.length + 10 !== Object.keys(paths).length)
+  if (queries.length + 11 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
