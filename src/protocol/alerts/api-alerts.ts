@@ -159,7 +159,7 @@ export const isSevere = ({ severity }: Pick<ApiAlert, 'severity'>): boolean =>
 const HARMLESS_WARNING_CODES: ReadonlySet<string> = new Set([
   ...['as-of', 'changes', 'changes-lately', 'past-begins', 'alerts-unverified'],
   ...['clocks-wrong', 'probes-off', 'no-blueprint', 'no-own-checks', 'config-ignored', 'unverified'],
-  ...['accepted', 'suppressed', 'suppression-over', 'suppression-ended', 'baseline-empty', 'unseen'],
+  ...['accepted', 'suppressed', 'suppression-over', 'baseline-empty', 'unseen'],
 ])
 
 /** Returns the warnings that a response may be stale or incomplete. */

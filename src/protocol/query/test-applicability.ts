@@ -20,7 +20,7 @@ export const LINK_CHECKS: readonly string[] = ['interfaces', 'mtu', 'topology', 
 /** Any other note may be about data that a test did not see. */
 const HARMLESS_NOTE_CODES: readonly string[] = [
   ...['as-of', 'past-begins', 'not-asked', 'probes-off', 'unverified', 'accepted'],
-  ...['suppressed', 'suppression-over', 'suppression-ended'],
+  ...['suppressed', 'suppression-over'],
 ]
 
 export const isEmptyTest = ({ judged, failed, unknown }: TestCounts): boolean =>
