@@ -14,7 +14,7 @@ interface NotifierDaemonDeps extends DaemonDeps {
   logLevel(level: LogLevel): void
 }
 
-/** netq-notifier: sends events to the configured channels and runs the scheduled checks. */
+/** netq-notifier: evaluates alerts, and sends them and the events to the configured channels. */
 export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
     const { log, systemd, shutdownHooks, ...deps } = this.deps

@@ -200,7 +200,7 @@ export interface StoreReader {
   silences(): Promise<readonly Silence[]>
   /** Returns the time of the newest statistics entry in epoch milliseconds, or undefined if there is none. */
   statsEnd(): Promise<number | undefined>
-  /** Returns the scheduled checks with their latest results. */
+  /** Returns the validations with their latest results. */
   validations(): Promise<readonly ValidationStatus[]>
   alerts(): Promise<AlertOverview>
   /** Returns one state of the baseline; `known` itself if that is still current. */

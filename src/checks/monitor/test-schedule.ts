@@ -40,7 +40,7 @@ const MIN_COST_MS = 5
 /** Such a test runs last until it has been measured. */
 const isCostly = (kind: TestKind) => kind !== 'local' && kind !== 'global'
 /** Such a test has its own pace, so it needs no budget and is never behind the changes. */
-export const isSelfPaced = (kind: TestKind) => kind === 'periodic' || kind === 'servers'
+const isSelfPaced = (kind: TestKind) => kind === 'periodic' || kind === 'servers'
 
 /** A token bucket of CPU time. Work may start while the balance is positive, and may overdraw it. */
 class CpuBudget {

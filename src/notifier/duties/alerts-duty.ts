@@ -7,7 +7,7 @@ import { findFailure, withFailure, withOffer, withoutFailures } from './rules.ts
 export const PROBLEM_GRACE_MS = 5000
 
 /**
- * The duty to evaluate alerts, observe agents and servers, and run the scheduled checks. A holder without
+ * The duty to evaluate alerts, observe agents and servers, and record the verdicts. A holder without
  * check results offers it, but goes on with the events until a server that has results takes over.
  */
 export class AlertsDuty {
