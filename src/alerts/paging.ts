@@ -38,13 +38,15 @@ export function applyPagePolicy(
   assessment: Assessment,
   context: StepContext,
 ): PagingResult {
-  const { members, faults, impact, lostEndCount } = assessment
+  const { members, faults, impact, lostEndCount, silence } = assessment
   const { now, graph } = context
   const { acknowledgedSeverity: earlier = alert.severity, furtherDropsAt: _, ...rest } = alert
   const acknowledgedSeverity = context.isAcknowledged(alert.id) ? earlier : undefined
   const open = members.filter(isOpen).map(({ condition }) => condition)
   const isOnset = isInOnset(alert, faults, open, context)
-  const { hasSpread, lostNodeCount } = followLossSpread(alert, lostEndCount, isOnset)
+  const { hasSpread, lostNodeCount: newCount } = followLossSpread(alert, lostEndCount, isOnset)
+  // A loss that spreads during a silence is still news when the silence ends.
+  const lostNodeCount = hasSpread && silence ? (alert.lostNodeCount ?? newCount) : newCount
   const drops = new FilterDrops(alert, members, graph)
   const describeWorsening = (): string | undefined => {
     if (hasSpread) return `now affects ${formatNames(impact.affected, MAX_NAMES_IN_UPDATE)}`

@@ -322,6 +322,14 @@ describe('receivers', () => {
     ])
   })
 
+  test('a loss that spreads during a silence pages when that ends', async () => {
+    const simulation = new Simulation().raise(defaultRoute(['leaf01', 'leaf02'], ['exit01'])).run(60)
+    simulation.settings = await withSilence('hostname: exit01', 200)
+    const leaves = [1, 2, 3, 4, 5].map((n) => `leaf0${n}`)
+    expect(simulation.clear().raise(defaultRoute(leaves, ['exit01'])).run(100).events).toHaveLength(1)
+    expect(simulation.run(100).events).toMatchObject([{}, { message: expect.stringContaining('now affects') }])
+  })
+
   test('probes that recover long after a repair do not send its alert again', () => {
     const route = defaultRoute(['leaf01', 'leaf02'], ['exit01'])
     const probes = [1, 2, 3, 4].map((n) => lostPath('probe', `server0${n}`, `server0${n}`, 'exit01'))

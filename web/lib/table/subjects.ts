@@ -60,6 +60,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   'Alerts and changes': [
     ...[
       'alerts',
+      'acceptances',
       'outages',
       'events',
       'key-changes',

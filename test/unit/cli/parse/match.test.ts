@@ -199,6 +199,7 @@ describe('completion', () => {
         'status',
         'test',
         'trace',
+        'unaccept',
         'unack',
         'unsilence',
       ],
