@@ -27,6 +27,8 @@ const IGNORED_KEYS = {
   'show silences': ['state', 'from', 'until'],
   // Each release derives this excerpt from `conditions` in its own way.
   'show events': ['folded'],
+  // The changelog lists these settings as deleted.
+  export: ['alert-notifications', 'alert-severity', 'flap-hold'],
   // The changelog lists this key as deleted, like `skew` and those of `moveKeys`.
   'show read-access': ['readAccessIgnoredBy'],
 }
@@ -35,7 +37,7 @@ const IGNORED_KEYS = {
 const IGNORED_AFTER_RESTORE = { 'show outages': ['state', 'end', 'unknown', 'recordedUntil'] }
 
 /** Lists to which later releases add defaults, or the silence of a suppressed rule until that ends. */
-const GROWING_LISTS = ['limits', 'retention', 'validations', 'tca', 'silences']
+const GROWING_LISTS = ['limits', 'retention', 'validation', 'validations', 'tca', 'silences']
 
 /** What a restore leaves as it is, by docs/operations/backup-restore.md. */
 const NOT_RESTORED = [
@@ -53,7 +55,7 @@ export function listExpectedAnswers({ tables, history, settings, alerts }, part:
   const isRestore = part === 'backup'
   const ignored = [IGNORED_KEYS, isRestore ? IGNORED_AFTER_RESTORE : {}].flatMap(Object.entries)
   return Object.entries({ ...tables, ...history, ...settings, ...(!isRestore && alerts) })
-    .map(([command, answer]) => [respell(command), answer])
+    .map(([command, answer]) => [dateLastRuns(respell(command), answer), answer])
     .filter(([command]) => !DELETED_COMMANDS.includes(command))
     .filter(([command]) => !(isRestore && NOT_RESTORED.includes(command)))
     .map(([command, answer]) => {
@@ -65,6 +67,13 @@ export function listExpectedAnswers({ tables, history, settings, alerts }, part:
       if (command.startsWith('show channels')) pattern.settings.silences.push(...listRuleSilences(settings))
       return [command, pattern]
     })
+}
+
+/** A validation now shows the present, which is unknown without agents. Its last run is in the history. */
+function dateLastRuns(command, answer) {
+  if (command !== 'show trace summary' && command !== 'show validation') return command
+  const lastRunMs = 1000 * Math.max(...answer.validation.map(({ time }) => time))
+  return `show validation around ${new Date(lastRunMs + 1000).toISOString()}`
 }
 
 /** The migration turns each suppressed rule into a silence. */

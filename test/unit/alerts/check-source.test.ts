@@ -62,7 +62,12 @@ test('a replica is cold until every test has a result, and again when netqd stop
   source.standBy(0)
   const poll = async (seconds, id?) => {
     clock.mockReturnValue(1000 * seconds)
-    if (id) query.mockResolvedValue({ tests: [{ id: 'a' }, { id: 'b' }], reports: [{ id }], results: [] })
+    if (id)
+      query.mockResolvedValue({
+        tests: [{ id: 'a' }, { id: 'b' }],
+        reports: [{ id, isPartial: false }],
+        results: [],
+      })
     else query.mockRejectedValue(new Error('not running'))
     await startLoop.mock.calls[0][0](new AbortController().signal)
     return source.getColdSeconds()

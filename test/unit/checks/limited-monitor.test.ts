@@ -54,7 +54,7 @@ describe('the report of a test', () => {
     ...fields,
   })
   function report(failed: CheckFinding[], undecided: CheckFinding[] = []) {
-    const result = { failed, undecided, unknownByTest: [] } as unknown as CheckResult
+    const result = { failed, notes: [], undecided, unknownByTest: [] } as unknown as CheckResult
     const { conditions, isPartial } = buildTestReport(
       'ntp',
       'Test',

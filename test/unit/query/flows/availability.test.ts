@@ -51,7 +51,7 @@ test.each([
   [[], 0, [undefined, undefined]],
 ])('the metric with the gaps %j and a record until %d', (gaps, recordedUntil, expected) => {
   const state = { outages: new Map([['1', outage(1, undefined, OWN)]]), gaps: new Map(gaps), recordedUntil }
-  const rules = ['f', 'g'].map((name) => ({ name, kind: 'reach' }))
+  const rules = ['f', 'g'].map((name) => ({ name, kind: 'reach', targets: [] }))
   expect(listFlowItems(rules, Baseline.of(new Map()), state, 1e6).map(({ isLost }) => isLost)).toEqual(
     expected,
   )
@@ -59,7 +59,7 @@ test.each([
 
 test('the metric never says that a scheduled trace is up', () => {
   const state = { outages: new Map([['1', outage(1, undefined, OWN)]]), gaps: new Map(), recordedUntil: 1e6 }
-  const rules = ['f', 'g'].map((name) => ({ name, kind: 'reach', trace: {} }))
+  const rules = ['f', 'g'].map((name) => ({ name, kind: 'reach', targets: [], trace: {} }))
   expect(listFlowItems(rules, Baseline.of(new Map()), state, 1e6).map(({ isLost }) => isLost)).toEqual([
     true,
     undefined,

@@ -20,7 +20,7 @@ it('every query spec has a handler and a unique name', () => {
     expect(spec.name).toMatch(/^[a-z][a-z0-9-]*$/)
     expect(queryHandlers.get(spec.name)?.command?.line).toBe(spec)
   }
-  expect(queryHandlers.size).toBe(specs.length + 3)
+  expect(queryHandlers.size).toBe(specs.length + 4)
 })
 
 /** Posts a query to an RPC listener that is backed by `show`. */
