@@ -1,17 +1,12 @@
 /**
  * A fault that keeps returning. Its third alert in a row is flapping, and stays open until the fault has been
- * absent for `FLAPPING_PAUSE_MS`. Meanwhile a return pages if it lasts, or if the last page is old.
+ * absent for `FLAPPING_PAUSE_MS`. Meanwhile a return pages only if it lasts as long.
  */
 
 import { addReturn } from '../notifier/fault-memory.ts'
 import type { StoredAlert } from '../protocol/alerts/alert.ts'
-import {
-  BOUNCE_MS,
-  FLAPPING_RETURNS,
-  isFlapping,
-  MAX_BOUNCE_PAUSE_MS,
-} from '../protocol/alerts/resolution-wait.ts'
-import { FLAPPING_PAUSE_MS, FLAPPING_REPEAT_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
+import { FLAPPING_RETURNS, isFlapping, MAX_BOUNCE_PAUSE_MS } from '../protocol/alerts/resolution-wait.ts'
+import { FLAPPING_PAUSE_MS, STABLE_MS } from '../protocol/alerts/timing.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
@@ -57,21 +52,6 @@ export function hasLastingReturn(
     const hasPaged = notification !== undefined && notification.time >= dueAt
     return returnedAt > firedAt && now >= dueAt && !hasPaged
   })
-}
-
-/** A link paged at 10:00, and has since been down for 9 minutes in every 12. Its return at 11:00 pages. */
-export function hasLateReturn(
-  { recurrence, notification }: StoredAlert,
-  members: readonly TrackedCondition[],
-  now: number,
-): boolean {
-  if (!isFlapping(recurrence) || !notification) return false
-  return members
-    .filter(isOpenFault)
-    .some(
-      ({ detectedAt }) =>
-        detectedAt - notification.time >= FLAPPING_REPEAT_MS && now - detectedAt > BOUNCE_MS,
-    )
 }
 
 const isOpenFault = (member: TrackedCondition): boolean => member.isOriginal === true && isOpen(member)

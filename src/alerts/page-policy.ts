@@ -16,8 +16,6 @@ export interface PageFacts {
   readonly acknowledgedSeverity: Severity | undefined
   /** Describes how the alert has become worse, other than in severity. */
   readonly worsening: string | undefined
-  /** True if a flapping fault has returned long after its last page. */
-  readonly isLateReturn: boolean
   readonly now: number
 }
 
@@ -42,7 +40,7 @@ export function getPageSeverity(alert: StoredAlert): Severity {
 }
 
 export function decidePage(alert: StoredAlert, facts: PageFacts): PageDecision {
-  const { open, routes, silence, acknowledgedSeverity, worsening, isLateReturn } = facts
+  const { open, routes, silence, acknowledgedSeverity, worsening } = facts
   const lastPage = getLastPage(alert)
   // Compare with the last page. If none was sent, compare with what the operator acknowledged.
   const knownSeverity = lastPage?.severity ?? acknowledgedSeverity
@@ -63,9 +61,6 @@ export function decidePage(alert: StoredAlert, facts: PageFacts): PageDecision {
 
   // A failed uplink has paged as an ERROR, and now traffic is lost.
   if (lastPage && isWorse) return pageAgain(alert, lastPage, facts, worsening)
-
-  // A link has been flapping for an hour since its last page.
-  if (lastPage && isLateReturn) return pageAgain(alert, lastPage, facts, 'keeps returning')
 
   // The first page. Or the far end of a cable reports too, and a filter sends that to another team.
   if (Object.keys(routes).some((name) => !Object.hasOwn(lastPage?.informed ?? {}, name)))

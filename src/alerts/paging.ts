@@ -7,7 +7,7 @@ import type { AlertCondition } from '../protocol/alerts/condition.ts'
 import { FLAPPING_PAUSE_MS } from '../protocol/alerts/timing.ts'
 import type { UnsentReason } from '../protocol/alerts/unsent-reasons.ts'
 import { FilterDrops } from './filter-drops.ts'
-import { hasLastingReturn, hasLateReturn } from './flapping.ts'
+import { hasLastingReturn } from './flapping.ts'
 import type { Impact } from './impact.ts'
 import { followLossSpread, isInOnset } from './loss-spread.ts'
 import { decidePage, getLastPage, getPageSeverity } from './page-policy.ts'
@@ -73,7 +73,7 @@ export function applyPagePolicy(
 
 function withDecision(
   alert: StoredAlert,
-  { members, faults, impact, silence }: Assessment,
+  { faults, impact, silence }: Assessment,
   { open, worsening }: { readonly open: readonly AlertCondition[]; readonly worsening: string | undefined },
   { now, router }: StepContext,
 ): StoredAlert {
@@ -90,7 +90,6 @@ function withDecision(
     silence,
     acknowledgedSeverity: alert.acknowledgedSeverity,
     worsening,
-    isLateReturn: hasLateReturn(alert, members, now),
     now,
   })
   const { unsent: _, ...row } = { ...alert, ...(notification && { notification }) }

@@ -36,5 +36,3 @@ export const LEFTOVER_MS = 120_000
 export const RETENTION_MS = 15 * 60_000
 /** A fault that returns sooner is the same one. A flapping fault that stays, or stays away, has settled. */
 export const FLAPPING_PAUSE_MS = 10 * 60_000
-/** A fault that keeps flapping pages this often. */
-export const FLAPPING_REPEAT_MS = 60 * 60_000

@@ -17,7 +17,7 @@ const UNSENT_TEXTS: Readonly<Record<UnsentCode, (name: string | undefined) => st
   silenced: (name = 'a silence') => `silenced by ${name}`,
   'planned-work': (hostname) => `caused by planned work on ${hostname}, which is silenced`,
   'node-removed': () => 'it was silenced, and its node is being decommissioned',
-  flapping: () => 'flapping; a return pages if it lasts 10 minutes, or an hour after the last page',
+  flapping: () => 'flapping; a return pages if it lasts 10 minutes',
   'no-channel': () => 'no channel exists; add one with netq add channel',
   'below-severity': (severity) => `the alert is below the channel's severity, ${severity}`,
   dropped: (filter) => `the filter ${filter} drops the alert`,

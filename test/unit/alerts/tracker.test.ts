@@ -326,8 +326,16 @@ describe('receivers', () => {
     const simulation = new Simulation().raise(defaultRoute(['leaf01', 'leaf02'], ['exit01'])).run(60)
     simulation.settings = await withSilence('hostname: exit01', 200)
     const leaves = [1, 2, 3, 4, 5].map((n) => `leaf0${n}`)
-    expect(simulation.clear().raise(defaultRoute(leaves, ['exit01'])).run(100).events).toHaveLength(1)
-    expect(simulation.run(100).events).toMatchObject([{}, { message: expect.stringContaining('now affects') }])
+    expect(
+      simulation
+        .clear()
+        .raise(defaultRoute(leaves, ['exit01']))
+        .run(100).events,
+    ).toHaveLength(1)
+    expect(simulation.run(100).events).toMatchObject([
+      {},
+      { message: expect.stringContaining('now affects') },
+    ])
   })
 
   test('probes that recover long after a repair do not send its alert again', () => {
@@ -852,17 +860,10 @@ describe('a fault that keeps returning', () => {
     expect(listUpdates(simulation)).toEqual(Array(3).fill('has now lasted for 10m:0s'))
   })
 
-  test.each([
-    [false, ['keeps returning', 'keeps returning']],
-    [true, []],
-  ])(
-    'pages every hour if it is down for nine minutes in ten; acknowledged: %s',
-    (isAcknowledged, updates) => {
-      const simulation = startFlapping()
-      simulation.context = { isAcknowledged: () => isAcknowledged }
-      expect(listUpdates(repeat(simulation, 16, 9 * MINUTE, MINUTE))).toEqual(updates)
-    },
-  )
+  test('stays open, and pages no more, while it is down for nine minutes in ten', () => {
+    const simulation = repeat(startFlapping(), 16, 9 * MINUTE, MINUTE)
+    expect([listPages(simulation).length, simulation.alerts.at(-1).state]).toEqual([3, 'firing'])
+  })
 
   test('pages for a lasting return once its silence has ended', async () => {
     const simulation = startFlapping()
