@@ -42,12 +42,17 @@ export function observeHostPorts(
   // The second port of a host that has always had two does not make up for the first.
   const isNewPort = (place: PortHost) =>
     !hostsByPort.get(formatPort(place))?.some(({ mac }) => mac === place.mac)
+  const getChangeTime = ({ hostname, interface: name }: PortRef) =>
+    snapshot.findRows(linkTable, hostname, 'interface', name)[0]!.agentTime
+  // A port that was up before the other went down is a standby. One poll can show both changes of a move.
+  // A later change of the standby's row makes no move, because by then it is no new port.
+  const isMove = (from: PortHost, to: PortHost) => isNewPort(to) && getChangeTime(to) >= getChangeTime(from)
   const hasLeft = (host: PortHost) => {
     const state = getState(host)
     const places = presentByMac.get(host.mac) ?? []
     if (state === 'unknown') return false
     if (state === 'gone' || network.mayOwnMac(host.mac)) return true
-    if (state !== 'up') return places.some(isNewPort)
+    if (state !== 'up') return places.some((place) => isMove(host, place))
     return (
       seenPorts.has(formatPort(host)) || places.length > 0 || presentAddresses.has(`${host.vrf} ${host.ip}`)
     )

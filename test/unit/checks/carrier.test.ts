@@ -64,9 +64,25 @@ describe('a physical port that loses its host', () => {
     expect([pipeline.pages, listOpen(pipeline)]).toEqual([[WARNING], []])
   })
 
-  it('resolves when the host appears on another port, and stays quiet if it leaves that too', async () => {
-    const { pipeline, change } = await start()
-    await change(cut())
+  it('stays a warning if the host fails over to a standby port, until the cable is repaired', async () => {
+    const { pipeline, wait, change } = await start()
+    pipeline.isDated = true
+    await change(attachHost(cut(), DB, 'swp8'), 200)
+    expect(listOpen(pipeline)).toEqual([WARNING])
+    await change(attachHost(cut(), DB, 'swp8').change('leaf02', 'swp8', { learning: true }))
+    pipeline.failOver()
+    await wait(30)
+    expect(listOpen(pipeline)).toEqual([WARNING])
+    await change(attachHost(ageOut(createEdgeNetwork()), DB, 'swp8'))
+    expect([pipeline.pages, listOpen(pipeline)]).toEqual([[WARNING], []])
+  })
+
+  it('resolves when the host appears on a port that came up later, and stays quiet if it leaves', async () => {
+    const withEmptyPort = () => createEdgeNetwork().change('leaf02', 'swp8', { state: 'down' })
+    const { pipeline, change } = await start(withEmptyPort())
+    pipeline.isDated = true
+    await change(cut(withEmptyPort()))
+    expect(listOpen(pipeline)).toEqual([WARNING])
     await change(attachHost(cut(), DB, 'swp8'))
     expect(listOpen(pipeline)).toEqual([])
     await change(cut().change('leaf02', 'swp8', { state: 'down' }))
