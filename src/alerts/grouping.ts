@@ -185,7 +185,8 @@ export class CauseGrouper {
       canBreak(member, fault),
     )
     const loss = isSymptom(fault.kind) ? getLoss(fault.members[0]!) : undefined
-    const predicted = loss ? this.find('losses', [loss.from[0]!, loss.to[0]!]) : []
+    // A rule's target has only its address once the subnet of its host has gone with a routed port.
+    const predicted = loss ? this.find('losses', [loss.from[0]!, loss.to[0] ?? loss.prefix ?? '']) : []
     const covering = predicted.filter(
       ({ member }) =>
         coversPackets(member, fault.members[0]!) && coversLoss(getLoss(member)!, loss!, fault.kind),

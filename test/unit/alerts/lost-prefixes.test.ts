@@ -125,7 +125,7 @@ describe('a host without an agent', () => {
   })
 
   test.each([
-    ['INFO leaf02 swp3 is down', []],
+    ['WARNING leaf02 swp3 is down', []],
     ['CRITICAL', ['10.1.3.51']],
   ])('whose port loses its carrier, and its subnet the route, is %s beside %j', async (page, others) => {
     const create = (...prefixes) =>
@@ -136,11 +136,11 @@ describe('a host without an agent', () => {
     const off = create(LAN).change('leaf02', 'swp3', { state: 'down' })
     const { pages } = await change(await learnHost(create(LAN, '10.1.3.0/24')), off)
     expect(pages).toContainEqual(expect.stringMatching(`^${page}`))
-    expect(pages.every((one) => one.startsWith('INFO'))).toBe(others.length === 0)
+    expect(pages.every((one) => one.startsWith('WARNING'))).toBe(others.length === 0)
   })
 
   test.each([
-    ['10.1.4.0/23', 'INFO leaf02 swp3 is down'],
+    ['10.1.4.0/23', 'WARNING leaf02 swp3 is down'],
     ['10.1.0.0/21', 'CRITICAL'],
   ])('whose port loses its carrier, and the aggregate %s its route, is %s', async (aggregate, page) => {
     const create = (...prefixes) => {
@@ -155,7 +155,7 @@ describe('a host without an agent', () => {
     const off = create(...others).change('leaf02', 'swp3', { state: 'down' })
     const { pages } = await change(await learnHost(on), off)
     expect(pages).toContainEqual(expect.stringMatching(`^${page}`))
-    expect(pages.every((one) => one.startsWith('INFO'))).toBe(others.length > 0)
+    expect(pages.every((one) => one.startsWith('WARNING'))).toBe(others.length > 0)
   })
 
   test('is named when the route to its subnet is withdrawn', async () => {

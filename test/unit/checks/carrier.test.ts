@@ -165,6 +165,33 @@ describe('a physical port that loses its host', () => {
   })
 })
 
+describe.for([24, 31])('a routed port with a /%i that loses its host', (length) => {
+  const host = { ip: '10.1.3.1', mac: OTHER.mac }
+  const create = () => {
+    const network = createEdgeNetwork()
+    network.link('leaf02', 'swp3')
+    network.address('leaf02', 'swp3', length === 24 ? '10.1.3.254/24' : '10.1.3.0/31')
+    return network.neighbor('leaf02', 'swp3', host.ip, host.mac)
+  }
+  const outage = expect.stringMatching(/^CRITICAL leaf02 swp3 is down; affects .*10\.1\.3\.1$/)
+  const withFlow = async () => putSocket(await create().learn(), 'server01', 'connect', WEB, 5432, host.ip)
+
+  it.for([
+    ['nothing', 'WARNING leaf02 swp3 is down', () => start(create())],
+    ['a rule', outage, () => start(create(), [{ ...RULE, targets: [host.ip] }])],
+    ['a learned flow', outage, async () => start(await withFlow())],
+  ] as const)('alerts by its impact if %s depends on the host', async ([, page, begin]) => {
+    const { pipeline, change } = await begin()
+    const off = ageOut(create(), host).change('leaf02', 'swp3', { state: 'down' })
+    await change(
+      off.drop('route', ({ row }) => row.prefix === `10.1.3.0/${length}`),
+      200,
+    )
+    expect([pipeline.pages, listOpen(pipeline)]).toEqual([[page], [page]])
+    expect(pipeline.recorder.getState().outages.size).toBe(page === outage ? 1 : 0)
+  })
+})
+
 it('the port of a container stays quiet', async () => {
   const create = () => createEdgeNetwork().change('leaf02', 'swp7', { master: null })
   const withGuest = (state: string) => {
