@@ -401,10 +401,13 @@ function toFreeSpaceEvent(
   if (!change.after && change.before?.state === 'low')
     return buildEvent('INFO', `server ${ip}: ${kind} is not watched any more; it was low`, true)
   const state = getFieldChange(change, 'state')
-  if (!state) return undefined
+  // `check cluster` raises no alert for low space, so a server that starts out low needs the event too.
+  const startsLow = !change.before && change.after?.state === 'low'
+  if (!state && !startsLow) return undefined
   const detail = formatFieldForEvent(change.after, 'detail')
-  const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
-  if (state.to === 'ok') return buildEvent('INFO', text, true)
+  const news = state ? `changed from ${state.from} to ${state.to}` : 'is low'
+  const text = `server ${ip}: ${kind} ${news}${detail ? ` (${detail})` : ''}`
+  if (state?.to === 'ok') return buildEvent('INFO', text, true)
   return buildEvent(kind === 'disk' ? 'ERROR' : 'WARNING', `${text}; ${LOW_SPACE_ADVICE[kind]}`)
 }
 

@@ -286,6 +286,18 @@ describe('free space events', () => {
   const low = { state: 'low', detail: '91 % used' }
 
   it.each([
+    ['disk', 'ERROR'],
+    ['memory', 'WARNING'],
+  ])('reports a server whose %s is low when it is first seen, and only once', (kind, severity) => {
+    const report = (before: Row | undefined, after: Row) =>
+      formatEvent(clusterChangeToEvent(createChange(`${kind} 10.0.0.5`, before, after)))
+    expect(report(undefined, low)).toContain(
+      `${severity} CLUSTER: server 10.0.0.5: ${kind} is low (91 % used); `,
+    )
+    expect([report(undefined, ok), report(low, low)]).toEqual([undefined, undefined])
+  })
+
+  it.each([
     [
       'memory',
       ok,
