@@ -19,7 +19,10 @@ const MIN_SILENCE_MS = 10_000
 
 type Server = ClusterView['servers'][number]
 type Backups = NonNullable<Server['backups']>
-type Problem = ReportedProblem
+/** A failure needs a subject, or one that is open or accepted would hide the next on its server. */
+type Problem = ReportedProblem & ({ readonly subject: string } | { readonly unknown: string })
+
+const fail = (subject: string, reason: string): Problem => ({ subject, reason })
 
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 /** A larger skew makes displayed timestamps unreliable. */
@@ -40,12 +43,14 @@ export const clusterCheck: CheckDefinition = {
   ],
   tests: [
     createServerTest('Writes, Copy, Quorum', ({ status }) =>
-      status.code === 'ok' ? [] : [serverStatuses.format(status)],
+      status.code === 'ok' ? [] : [fail(status.code, serverStatuses.format(status))],
     ),
     createServerTest('Memory and Disk', ({ room }) => {
       if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
       return Object.entries(computeFreeSpaceFractions(room)).flatMap(([resource, free]) =>
-        free < LOW_FREE_SPACE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
+        free < LOW_FREE_SPACE_FRACTION
+          ? [fail(resource, `${resource} is almost full: ${formatPercent(free)} free`)]
+          : [],
       )
     }),
     createServerTest('Certificate', (server, _, at) => [
@@ -59,7 +64,8 @@ export const clusterCheck: CheckDefinition = {
         return [{ unknown: 'no clock reading from this server or from the master' }]
       const skewMs = clock - master.clock
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
-      return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
+      const direction = skewMs > 0 ? 'ahead of' : 'behind'
+      return [fail('clock', `clock is ${formatAge(Math.abs(skewMs))} ${direction} the master`)]
     }),
     createServerTest('Notifier', (server, view, at) => [
       ...checkNotifier(server, view),
@@ -71,18 +77,21 @@ export const clusterCheck: CheckDefinition = {
 
 function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] {
   const { role, notifierSilentSeconds: seconds, checksColdSeconds, isDrill } = server
-  if (isDrill) return ['holds a restore drill: no notifications are being sent']
+  if (isDrill) return [fail('drill', 'holds a restore drill: no notifications are being sent')]
   const evaluation =
     role === 'master' ? duties.find(({ name, cause }) => name === ALERTS_DUTY && cause) : undefined
   if (seconds !== undefined) {
     const asMaster = evaluation ? `${evaluation.server} has taken over` : 'no notifications are being sent'
     const effect = role === 'master' ? asMaster : 'it would not page as the master'
-    return [`notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`]
+    return [fail('notifier', `notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`)]
   }
-  // A master that has recovered waits a while before it resumes.
+  // A master that has recovered waits a while before it resumes. That is still the same fault.
   if (evaluation?.cause === 'restarting' || evaluation?.failures.some((one) => one.server === server.server))
     return [
-      `${evaluation.server} evaluates the alerts, because ${describeHandover(evaluation, server.server)}`,
+      fail(
+        'notifier',
+        `${evaluation.server} evaluates the alerts, because ${describeHandover(evaluation, server.server)}`,
+      ),
     ]
   if (checksColdSeconds === undefined) return []
   const age = formatAge(checksColdSeconds * 1000)
@@ -93,18 +102,22 @@ function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] 
 function checkChannels({ server }: Server, { duties = [] }: ClusterView, at: number): Problem[] {
   return duties.flatMap((duty) => {
     const failure = isUnreachable(duty, at) && duty.failures.find((one) => one.server === server)
-    return failure ? `no server can deliver to the channel ${duty.name}: ${failure.problem}` : []
+    if (!failure) return []
+    return fail(
+      `channel ${duty.name}`,
+      `no server can deliver to the channel ${duty.name}: ${failure.problem}`,
+    )
   })
 }
 
 function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {
   if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
-  return end - at > CERTIFICATE_WARNING_MS ? [] : [`certificate ${formatExpiry(end, at)}`]
+  return end - at > CERTIFICATE_WARNING_MS ? [] : [fail('cluster', `certificate ${formatExpiry(end, at)}`)]
 }
 
 function checkInstalledCertificate({ installedCertificate: installed }: Server, at: number): Problem[] {
   if (!installed || classifyCertificate(installed, at) === 'valid') return []
-  return [`installed HTTPS certificate ${formatExpiry(installed.validUntil, at)}`]
+  return [fail('https', `installed HTTPS certificate ${formatExpiry(installed.validUntil, at)}`)]
 }
 
 const formatExpiry = (end: number, at: number) =>
@@ -121,8 +134,12 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
     const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
     const isOverdue = at - (last ?? since) > 2 * every + BACKUP_GRACE_MS
     if (last !== undefined)
-      return isOverdue ? [`last ${label} was ${formatAge(at - last)} ago (overdue)`] : []
-    return [isOverdue ? `no ${label} has ever completed` : { unknown: `first ${label} has not run yet` }]
+      return isOverdue ? [fail(label, `last ${label} was ${formatAge(at - last)} ago (overdue)`)] : []
+    return [
+      isOverdue
+        ? fail(label, `no ${label} has ever completed`)
+        : { unknown: `first ${label} has not run yet` },
+    ]
   }
   const storeProblems = checkAge('backup', ({ last }) => last)
   // The history is backed up only after the store, so one finding reports both.
@@ -169,5 +186,5 @@ function checkAgentAccess(
   if (hostnames.length === 0) return []
   const names = formatShortList(hostnames)
   const reason = `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check port 6379`
-  return [{ reason, namedNodes: hostnames }]
+  return [{ subject: 'agents', reason, namedNodes: hostnames }]
 }

@@ -15,7 +15,7 @@ export type RowProblem = ReportedProblem | typeof NOT_PROVIDED | typeof UNDECIDE
 
 export type ReportedProblem =
   | string
-  | Pick<TestFinding, 'reason' | 'remoteVteps' | 'namedNodes' | 'isHarmless'>
+  | Pick<TestFinding, 'reason' | 'subject' | 'remoteVteps' | 'namedNodes' | 'isHarmless'>
   | ({ readonly unknown: string } & Pick<TestFinding, 'isAdvisory' | 'isPending' | 'cutShortBy'>)
 
 /** The rows that a test evaluates on each node. */

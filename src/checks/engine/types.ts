@@ -47,6 +47,8 @@ export interface TestFinding {
   readonly cutShortBy?: 'limit' | 'deadline'
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
+  /** Identifies its condition in place of `about`, for a check without columns. It is not shown. */
+  readonly subject?: string
   /** A short phrase without a final period. Suppressions can match it, so a change needs an upgrade step. */
   readonly reason: string
   /** When the underlying data last changed, in ms since the epoch. */

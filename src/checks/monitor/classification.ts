@@ -137,7 +137,8 @@ const VOLATILE_COLUMNS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Identifies a finding's item within its test and host, whether it failed or is unknown. */
-export function toSubject(check: string, { about, detailColumns }: CheckFinding): string {
+export function toSubject(check: string, { about, subject, detailColumns }: CheckFinding): string {
+  if (subject !== undefined) return subject
   const ignored = detailColumns ?? VOLATILE_COLUMNS[check] ?? []
   return Object.entries(about)
     .flatMap(([column, value]) => (ignored.includes(column) ? [] : value))

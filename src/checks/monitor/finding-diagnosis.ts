@@ -33,7 +33,7 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
   const { hostname, test, about, remoteVteps } = finding
   const kind = classifyKind(check, finding)
   // The servers' certificates end together, and all of them miss a backup of the master.
-  if (check === 'cluster') return { kind, signatures: [`cluster ${test}`] }
+  if (check === 'cluster') return { kind, signatures: [`cluster ${test} ${toSubject(check, finding)}`] }
   if (kind === 'session-down' && check === 'bgp') {
     const isShut = snapshot
       .findRows(bgpTable, hostname, 'peerName', about.peerName)

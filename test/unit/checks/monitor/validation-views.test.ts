@@ -34,10 +34,14 @@ class Rig {
     return {
       self: ADDRESSES[0],
       formed: true,
+      duties: this.duties,
       servers: servers.with(2, { ...servers[2], ...this.lastServer }),
     }
   }
   progress: CheckProgress
+  duties = []
+  /** The CPU time that the tests have taken. */
+  spentMs = 0
   private now = 0
   private sequence = 0
   private readonly monitor = new CheckMonitor(ALL_CHECKS, new LiveModel(async () => true), {
@@ -155,6 +159,39 @@ describe('check cluster', () => {
     const rig = await Object.assign(new Rig(), { lastServer: state }).run(700)
     expect(rig.getVerdict('cluster').verdict).not.toBe('passed')
     expect(rig.list('cluster')).toEqual([])
+  })
+
+  const https = { installedCertificate: { validFrom: NOW - 100 * HOUR, validUntil: NOW - HOUR } }
+  const backups = { every: 300_000, since: 0, last: NOW, history: { last: NOW - HOUR } }
+  const failChannel = (name: string) => ({
+    name,
+    server: ADDRESSES[0],
+    failingSince: NOW - HOUR,
+    failures: [{ server: ADDRESSES[2], problem: '503' }],
+  })
+  const oneChannel = { duties: [failChannel('ops')] }
+
+  test.each([
+    ['certificate', { lastServer: https }, { lastServer: { ...https, ...expiring } }],
+    ['backup', { lastServer: { backups } }, { lastServer: { backups: { ...backups, last: NOW - HOUR } } }],
+    ['channel', oneChannel, { duties: [failChannel('ops'), failChannel('pager')] }],
+    ['notifier', oneChannel, { lastServer: { notifierSilentSeconds: 60 } }],
+  ])('gives a failing %s a condition beside an earlier fault of the same test', async (_, first, second) => {
+    const rig = await Object.assign(new Rig(), first).run(660)
+    const [earlier] = rig.list('cluster')
+    await Object.assign(rig, second).run(660)
+    const added = rig.list('cluster').filter(({ key }) => key !== earlier.key)
+    expect(added).toMatchObject([{ hostname: earlier.hostname, item: { testId: earlier.item.testId } }])
+    // A common signature would put it into the earlier alert.
+    expect(added[0].diagnosis.signatures).not.toEqual(earlier.diagnosis.signatures)
+  })
+
+  test('prints no subject', async () => {
+    const rig = Object.assign(new Rig(), { lastServer: expiring })
+    const request = { question: 'check-cluster', args: { json: true } } as const
+    const { body } = await show(request, rig.network.reader(), NOW, undefined, [], rig.readServers)
+    expect(JSON.parse(body).failedNodes).toHaveLength(1)
+    expect(body).not.toContain('subject')
   })
 
   test('clears nothing for a server that is down, or after a restart', async () => {
