@@ -16,7 +16,7 @@ export const acceptanceMigration = defineMigration({
       const selector = { kind: 'pattern', check, tests, hostname, about }
       acceptances.set(name, JSON.stringify({ ...record, selector }))
     }
-    for (const [id, record] of listAcceptedAlerts(members, observed)) {
+    for (const [id, record] of listAcceptedAlerts(members, observed, suppressions)) {
       let name = `alert-${id}`
       for (let number = 2; acceptances.has(name); number++) name = `alert-${id}.${number}`
       acceptances.set(name, JSON.stringify({ name, ...record }))
@@ -31,11 +31,19 @@ export const acceptanceMigration = defineMigration({
 })
 
 /** The rows of a closed alert are soon deleted, and with them the name of who accepted it. */
-function listAcceptedAlerts(members: HashFields, observed: HashFields): [id: string, record: object][] {
+function listAcceptedAlerts(
+  members: HashFields,
+  observed: HashFields,
+  suppressions: HashFields,
+): [id: string, record: object][] {
+  // During a rolling upgrade, a new notifier also closes alerts under a suppression, which may be gone.
+  const isByOwnAlert = ({ alertId, acceptedBy: name }: AlertMember) =>
+    name === undefined || (name.split('.')[0] === `alert-${alertId}` && !Object.hasOwn(suppressions, name))
   const read = <T>(field: string) => JSON.parse(observed[field] ?? '{}') as Partial<T>
   const accepted = Object.values(members)
     .map((text) => JSON.parse(text) as AlertMember & { readonly detectedAt: number })
     .filter(({ isAccepted, alertId, clearedAt }) => isAccepted && alertId !== '' && clearedAt === undefined)
+    .filter(isByOwnAlert)
   const byAlert = Map.groupBy(accepted, ({ alertId }) => alertId)
   const closing = Object.keys(observed)
     .filter(

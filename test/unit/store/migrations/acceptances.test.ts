@@ -51,3 +51,19 @@ test('suppressions and accepted alerts become valid acceptances, whose names do 
     },
   ])
 })
+
+test.each([
+  ['x', []],
+  ['deleted', []],
+  ['alert-12', []],
+  ['alert-12.2', ['alert-12.2']],
+])('an alert that a new notifier has closed under %s adds the acceptances %j', (acceptedBy, added) => {
+  const suppression = { created: 1, by: 'alice', check: 'bgp', until: 9 }
+  const { acceptances } = acceptanceMigration.migrate({
+    acceptances: {},
+    suppressions: toHash({ x: suppression, 'alert-12': suppression }),
+    'alert-conditions': toHash({ one: { alertId: '12', isAccepted: true, acceptedBy, condition: {} } }),
+    observed: {},
+  })
+  expect(Object.keys(acceptances)).toEqual(['x', 'alert-12', ...added])
+})
