@@ -51,5 +51,15 @@ export function isWithin(current: BoundFinding, accepted: BoundFinding): boolean
   )
 }
 
+/** Takes the victims and pairs that no longer fail out of a finding. Returns undefined if there are none. */
+export function narrowFinding(accepted: BoundFinding, current: BoundFinding): BoundFinding | undefined {
+  const { victims: before = [], pairs: pairsBefore = 0, ...rest } = accepted
+  const failing = new Set(current.victims)
+  const victims = before.filter((victim) => failing.has(victim))
+  const pairs = Math.min(pairsBefore, current.pairs ?? 0)
+  if (victims.length === before.length && pairs === pairsBefore) return undefined
+  return { ...rest, ...(victims.length > 0 && { victims }), ...(pairs > 0 && { pairs }) }
+}
+
 /** A part has a severity of its own only if that differs from the ERROR of a lost path. */
 const rankSeverity = ({ severity = 'ERROR' }: BoundFinding) => getSeverityRank(severity)

@@ -432,7 +432,7 @@ export class CheckMonitor {
       : plainReport
     const failing = [...result.failed, ...result.accepted, ...result.suppressed]
     const unverified = result.unknownByTest.filter(({ listParts }) => listParts)
-    this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances)
+    this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances, snapshot.at)
     const selections = servers ? [] : this.views.listHostSelections(name, this.context!.agents)
     const byHostList = new Map(
       [...selections].map(([list, hosts]) => [

@@ -14,13 +14,24 @@ import {
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { linkFlapTest } from '../link-flaps.ts'
 import type { AcceptanceMatcher, ActiveAcceptances } from './acceptance-matcher.ts'
-import { mergeBoundFindings, toBoundFindings } from './bound-findings.ts'
+import { mergeBoundFindings, narrowFinding, toBoundFindings } from './bound-findings.ts'
 
 /** After an upgrade or a restore, the agents have this long to report before a suppression is bound. */
 const REPORTING_MS = 120_000
 /** `check interfaces` counts the flaps of this time, but the monitor only the recent ones. */
 const FLAP_WINDOW_MS = 3_600_000
 const FLAP_TEST_ID = formatTestId('interfaces', linkFlapTest.name)
+/** While routing converges, a victim can seem to have recovered. Dropping it then would page for nothing. */
+const RECOVERY_MS = 300_000
+
+/** A stored finding that has had fewer victims or pairs in every run since some time. */
+interface Recovery {
+  readonly since: number
+  /** All that has failed in those runs. */
+  readonly failing: BoundFinding
+  /** Set once that has lasted: the finding to store instead. */
+  readonly narrowed: BoundFinding | undefined
+}
 
 /** What the last run of a test has shown. */
 interface Run {
@@ -30,14 +41,20 @@ interface Run {
   readonly failingKeys: ReadonlySet<string>
   /** By the name of each unbound suppression. */
   readonly covered: ReadonlyMap<string, readonly BoundFinding[]>
+  /** By `formatRecoveryKey`. */
+  readonly recoveries: ReadonlyMap<string, Recovery>
 }
+
+const formatRecoveryKey = ({ name }: Suppression, finding: BoundFinding) =>
+  `${name}\t${formatConditionKey(finding)}`
 
 const listOpenEnded = ({ records }: ActiveAcceptances): Suppression[] =>
   records.filter(isSuppression).filter(({ until }) => until === undefined)
 
 /**
- * Keeps the findings of the suppressions without an end up to date: drops those that have cleared, and binds
- * a suppression that has none yet. The records have all the state, so a failover changes nothing.
+ * Keeps the findings of the suppressions without an end up to date: drops those that have cleared,
+ * narrows those that have in part, and binds a suppression that has none yet. The records have the state, so
+ * a failover only restarts the waits.
  */
 export class SuppressionWatcher {
   private readonly runs = new Map<string, Run>()
@@ -50,14 +67,42 @@ export class SuppressionWatcher {
     failing: readonly CheckFinding[],
     matcher: AcceptanceMatcher,
     acceptances: ActiveAcceptances,
+    at: number,
   ): void {
     const own = listOpenEnded(acceptances).filter(({ selector }) => selector.check === check)
     if (own.length === 0) return void this.runs.delete(report.id)
+    const merged = mergeBoundFindings(failing.flatMap((one) => toBoundFindings(check, one)))
+    const current = new Map(merged.map((one) => [formatConditionKey(one), one]))
     this.runs.set(report.id, {
       signature: acceptances.signature,
       report,
-      failingKeys: new Set(failing.flatMap((one) => toBoundFindings(check, one).map(formatConditionKey))),
+      failingKeys: new Set(current.keys()),
       covered: new Map(own.filter(isUnbound).map(({ name }) => [name, matcher.listCovered(name)])),
+      recoveries: new Map(own.flatMap((one) => this.listRecoveries(one, report, current, at))),
+    })
+  }
+
+  /** @param current the failures of this run, by condition key */
+  private listRecoveries(
+    suppression: Suppression,
+    report: TestReport,
+    current: ReadonlyMap<string, BoundFinding>,
+    at: number,
+  ): [string, Recovery][] {
+    if (report.isPartial) return []
+    const stored = (suppression.findings ?? []).filter(({ testId }) => testId === report.id)
+    const evaluated = stored.filter((finding) => isEvaluated(finding, report))
+    return evaluated.flatMap((finding): [string, Recovery][] => {
+      const found = current.get(formatConditionKey(finding))
+      if (!found) return []
+      // The parts of a failure share one count of pairs, which an unknown victim of any of them lowers.
+      const seen = evaluated.length < stored.length ? { ...found, pairs: finding.pairs ?? 0 } : found
+      const key = formatRecoveryKey(suppression, finding)
+      const { since = at, failing: earlier = seen } = this.runs.get(report.id)?.recoveries.get(key) ?? {}
+      const failing = mergeBoundFindings([earlier, seen])[0]!
+      const narrowed = narrowFinding(finding, failing)
+      if (!narrowed) return []
+      return [[key, { since, failing, narrowed: at - since >= RECOVERY_MS ? narrowed : undefined }]]
     })
   }
 
@@ -80,7 +125,10 @@ export class SuppressionWatcher {
           (finding.testId === FLAP_TEST_ID && at - created < FLAP_WINDOW_MS) ||
           !hasCleared(finding, getRun(finding.testId)),
       )
-      return remaining.length < findings.length ? toEdit(suppression, remaining) : []
+      const next = remaining.map(
+        (one) => getRun(one.testId)?.recoveries.get(formatRecoveryKey(suppression, one))?.narrowed ?? one,
+      )
+      return findings.some((one, i) => one !== next[i]) ? toEdit(suppression, next) : []
     })
     const unbound = suppressions.filter(isUnbound)
     this.unboundSince = unbound.length > 0 ? (this.unboundSince ?? at) : undefined
@@ -101,7 +149,10 @@ export class SuppressionWatcher {
 /** What the test could not evaluate has not cleared. */
 function hasCleared(finding: BoundFinding, run: Run | undefined): boolean {
   if (!run || run.failingKeys.has(formatConditionKey(finding))) return false
-  const { unknownHosts, undecided } = run.report
+  return isEvaluated(finding, run.report)
+}
+
+function isEvaluated(finding: BoundFinding, { unknownHosts, undecided }: TestReport): boolean {
   const ends = finding.victims?.map((victim) => victim.slice(victim.indexOf(' ') + 1)) ?? []
   return (
     ![finding.hostname, ...ends].some((name) => unknownHosts.includes(name)) &&
