@@ -18,6 +18,8 @@ import { readNamedRecords } from '../../store/settings/read.ts'
 import { type BaselineRouteDeps, editBaseline } from '../alerts/baseline.ts'
 import { type MasterForwardDeps, openLocalStore } from '../core/forward-to-master.ts'
 import { addAcceptance, deleteAcceptance } from '../settings/acceptances/edits.ts'
+import { editSection } from '../settings/framework/edit-loop.ts'
+import { replaceRecord } from '../settings/framework/records.ts'
 
 const ADDRESS_TIMEOUT_MS = 20_000
 /** Leaves room for the number that makes a name unique. */
@@ -93,7 +95,7 @@ const describeOrigin = ({ self }: AcceptanceDeps, { comment }: PlannedChange, us
 
 /**
  * Takes the losses that the declared removals explain out of the baseline. The record comes first, so that
- * whatever is taken out can be put back. A repetition adds only what has gone since.
+ * whatever is taken out can be put back. `again` adds only what has gone since the last report.
  * @param time the end of the change, by the master's clock
  */
 export async function acceptRemoval(
@@ -107,19 +109,32 @@ export async function acceptRemoval(
   const accepted = stored?.selector.kind === 'change' ? stored.selector.expect : []
   const expect = removal.expect.filter((text) => accepted.includes(text))
   if (!stored || expect.length === 0) return
-  const earlier = (await readAcceptances(deps)).flatMap(({ selector }) =>
-    selector.kind === 'removal' && selector.change === change.name && selector.time > change.time
-      ? selector.rows
-      : [],
-  )
-  const known = new Set(earlier.map((row) => JSON.stringify(row)))
+  const earlier = (await readAcceptances(deps)).flatMap((record) => {
+    const { selector } = record
+    const isOwn =
+      selector.kind === 'removal' && selector.change === change.name && selector.time > change.time
+    return isOwn
+      ? { record, rows: selector.rows, isReported: selector.time <= (change.report?.time ?? 0) }
+      : []
+  })
+  const reportedRows = earlier.flatMap(({ rows, isReported }) => (isReported ? rows : []))
+  const known = new Set(reportedRows.map((row) => JSON.stringify(row)))
   const declared = expect.length === removal.expect.length ? removal.rows : []
   const rows = declared.filter((row) => !known.has(JSON.stringify(row)))
-  const { name } = await addAcceptance(deps, {
+  const acceptance: Acceptance = {
     ...describeOrigin(deps, change, user),
     name: `removal-${change.name}`.slice(0, MAX_NAME_CHARS),
     selector: { kind: 'removal', change: change.name, expect, rows, time },
-  })
+  }
+  // The record of an end that failed covers nothing yet, so it could be displaced at any time. It is renewed
+  // under its name, for which the baseline may already have kept losses.
+  const failed = earlier.findLast(({ isReported }) => !isReported)?.record
+  const isRenewed =
+    failed !== undefined &&
+    (await editSection(deps, (context) =>
+      replaceRecord(context, acceptanceSetting, { ...acceptance, name: failed.name }, failed),
+    ))
+  const { name } = isRenewed ? failed : await addAcceptance(deps, acceptance)
   const { acceptedCount } = await editBaseline(deps, { change: stored.name, name })
-  if (acceptedCount + rows.length === 0) await deleteAcceptance(deps, name)
+  if (!isRenewed && acceptedCount + rows.length === 0) await deleteAcceptance(deps, name)
 }

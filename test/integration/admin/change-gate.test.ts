@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { acceptRemoval } from '../../../src/admin/change-gate/acceptance.ts'
 import { beginChange } from '../../../src/admin/change-gate/begin.ts'
 import { endChange } from '../../../src/admin/change-gate/end.ts'
 import { type ChangeGateDeps, removeChange } from '../../../src/admin/change-gate/records.ts'
@@ -133,4 +134,32 @@ it('leaves a suppression of the same name alone', async () => {
   expect((await listAcceptances()).map(({ name }) => name)).toEqual(['change-work', 'change-work.2'])
   await removeChange(deps, (await list())[0])
   expect(await listAcceptances()).toEqual([suppression])
+})
+
+it('keeps the removed rows when an end is repeated long after its edit of the baseline failed', async () => {
+  await begin({ expect: ['link:swp2'] })
+  const [change] = await list()
+  const removal = { expect: ['link:swp2'], rows: [{ hostname: 'leaf01', table: 'link', key: 'swp2' }] }
+  // Another server than the master, so that the edit of the baseline goes to a fake peer.
+  const self = '10.0.0.7'
+  const end = (time: number, editBaseline: () => Promise<object>, ended = change) =>
+    acceptRemoval({ ...deps, self, peers: { ...deps.peers, editBaseline } }, ended, removal, {
+      user: 'alice',
+      time,
+    })
+  const listRemovals = async () => (await listAcceptances()).filter(({ name }) => name.startsWith('removal'))
+  await expect(end(change.time + 1, async () => ({ problem: 'busy' }))).rejects.toThrow('busy')
+  const [first] = await listRemovals()
+  const aged = { ...first, created: first.created - 60_000 }
+  await store.handle.redis.hset(getAcceptancesKey(), first.name, JSON.stringify(aged))
+  const time = change.time + 2
+  await end(time, async () => ({ acceptedCount: 0 }))
+  const expected = [{ name: 'removal-work', selector: { ...removal, time } }]
+  expect(await listRemovals()).toMatchObject(expected)
+  // Once that is reported, `again` has nothing to add.
+  await end(time + 1, async () => ({ acceptedCount: 0 }), {
+    ...change,
+    report: buildSampleChange(time).report,
+  })
+  expect(await listRemovals()).toMatchObject(expected)
 })
