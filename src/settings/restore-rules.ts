@@ -1,4 +1,7 @@
+import { UNDO_KEY_PREFIX } from '../protocol/checks/baseline.ts'
+import { acceptanceSetting } from './acceptances/schema.ts'
 import type { ScalarSetting } from './framework/scalar-setting.ts'
+import { TRACE_RULE_PREFIX } from './intent/schema.ts'
 import { STORED_SETTINGS } from './registry.ts'
 import { SCALAR_SETTINGS } from './scalar-settings.ts'
 
@@ -21,10 +24,33 @@ export interface RestoreItem {
   readonly key: string
   /** Set if the item is this setting's field of the hash. */
   readonly scalar?: ScalarSetting
+  /** Set if two settings share the hash. This one has the values that contain `marker`, or the others. */
+  readonly part?: { readonly marker: string; readonly isMarked: boolean }
+  /** A record comes with the backup's baseline if that has a row under this prefix and the record's name. */
+  readonly baselinePrefix?: string
+}
+
+/** Returns the fields of an item's hash that belong to the item. */
+export function selectPart({ part }: RestoreItem, hash: Record<string, string>): Record<string, string> {
+  if (!part) return hash
+  return Object.fromEntries(
+    Object.entries(hash).filter(([, text]) => text.includes(part.marker) === part.isMarked),
+  )
 }
 
 const declare = (rule: RestoreRule, name: string, ...keys: string[]): RestoreItem[] =>
   keys.map((key) => ({ name, rule, key }))
+
+/** Declares two settings in one hash, each of which is adopted whether or not the cluster has the other. */
+const share = (
+  key: string,
+  marker: string,
+  marked: string,
+  other: Pick<RestoreItem, 'name' | 'baselinePrefix'>,
+): RestoreItem[] => [
+  { ...other, rule: 'adopt', key, part: { marker, isMarked: false } },
+  { name: marked, rule: 'adopt', key, part: { marker, isMarked: true } },
+]
 
 /** Lists everything in the store. Both the plan of a restore and store/lua/restore.lua follow this list. */
 export function listRestoreItems(): RestoreItem[] {
@@ -38,10 +64,17 @@ export function listRestoreItems(): RestoreItem[] {
     ...declare('adopt', 'credentials', 'c:credentials'),
     ...declare('adopt', 'profiles', 'c:profiles'),
     ...declare('adopt', 'labels', 'c:labels'),
-    ...declare('adopt', 'intent', 'c:intent'),
+    ...share('c:intent', `"name":"${TRACE_RULE_PREFIX}`, 'scheduled traces', { name: 'intent' }),
     ...declare('adopt', 'limits', 'c:limits'),
     ...declare('adopt', 'blueprint', 'c:blueprint'),
-    ...STORED_SETTINGS.flatMap(({ restore, noun, key }) => declare(restore, noun, `c:${key}`)),
+    ...STORED_SETTINGS.flatMap(({ restore, noun, key }) =>
+      key === acceptanceSetting.key
+        ? share(`c:${key}`, '"kind":"pattern"', 'suppression', {
+            name: noun,
+            baselinePrefix: UNDO_KEY_PREFIX,
+          })
+        : declare(restore, noun, `c:${key}`),
+    ),
     ...SCALAR_SETTINGS.map((scalar) => ({
       name: scalar.name,
       rule: scalar.restore,

@@ -4,7 +4,7 @@ import type { RestoreAction } from '../../protocol/messages/restore-steps.ts'
 import { POLLED_OWNER } from '../../protocol/poller/poll-status.ts'
 import { listUsedCredentials } from '../../settings/devices/schema.ts'
 import type { ScalarSetting } from '../../settings/framework/scalar-setting.ts'
-import { listRestoreItems, type RestoreItem } from '../../settings/restore-rules.ts'
+import { listRestoreItems, type RestoreItem, selectPart } from '../../settings/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { isScalarChosen, readScalarSetting } from '../../store/settings/scalar.ts'
@@ -84,12 +84,20 @@ async function planSetting(request: PlanRequest, item: RestoreItem): Promise<Out
   if (mode !== 'data' && added.length + changed.length + removed.length > 0)
     return { action: 'replaced', detail: describe({ adds: added, changes: changed, deletes: removed }) }
   const needed = item.key === 'c:credentials' ? await listAdoptedCredentials(request) : []
-  const merged = added.filter((name) => needed.includes(name))
+  const carried = await listCarriedByBaseline(backup, item)
+  const merged = added.filter((name) => needed.includes(name) || carried.has(name))
+  const replaced = changed.filter((name) => carried.has(name))
+  const differing = changed.filter((name) => !carried.has(name))
   const missing = added.filter((name) => !merged.includes(name))
   return {
-    action: merged.length > 0 ? 'merged' : 'kept',
-    detail: describe({ adds: merged, 'the backup also has': missing, 'the backup differs in': changed }),
-    isPassedOver: missing.length + changed.length > 0,
+    action: merged.length + replaced.length > 0 ? 'merged' : 'kept',
+    detail: describe({
+      adds: merged,
+      changes: replaced,
+      'the backup also has': missing,
+      'the backup differs in': differing,
+    }),
+    isPassedOver: missing.length + differing.length > 0,
   }
 }
 
@@ -112,11 +120,24 @@ async function listAdoptedCredentials(request: PlanRequest): Promise<string[]> {
   return devices.flatMap((text) => listUsedCredentials(JSON.parse(text)))
 }
 
-async function readHash({ redis, prefix }: PrefixedStore, { key }: RestoreItem): Promise<StoredHash> {
+/** Lists the names of the records that come with the backup's baseline. */
+async function listCarriedByBaseline(
+  backup: PrefixedStore,
+  { baselinePrefix }: RestoreItem,
+): Promise<Set<string>> {
+  if (baselinePrefix === undefined) return new Set()
+  const rows = await backup.redis.hkeys(buildStoreKeys(backup.prefix).baseline)
+  return new Set(
+    rows.flatMap((row) => (row.startsWith(baselinePrefix) ? row.slice(baselinePrefix.length) : [])),
+  )
+}
+
+async function readHash({ redis, prefix }: PrefixedStore, item: RestoreItem): Promise<StoredHash> {
+  const { key } = item
   const hash = await redis.hgetall(prefix + key)
   // A restore neither adopts nor replaces this limit.
   if (key === 'c:limits') delete hash['audit-days']
-  return hash
+  return selectPart(item, hash)
 }
 
 const hasKey = async ({ redis, prefix }: PrefixedStore, key: string) =>

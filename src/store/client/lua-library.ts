@@ -60,9 +60,11 @@ const LUA_MODULES = [
   ...[cableBalances, migrateAcceptance, migrateValidations].map(toBlock),
 ]
 
-function formatRestoreItem({ key, rule, scalar }: RestoreItem): string {
+function formatRestoreItem({ key, rule, scalar, part, baselinePrefix }: RestoreItem): string {
   const values = scalar && { field: scalar.name, default: scalar.default }
-  const fields = Object.entries({ key, rule, ...values }).map(([name, text]) => `${name} = '${text}'`)
+  const fields = Object.entries({ key, rule, ...values, ...part, baselinePrefix })
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name} = ${typeof value === 'string' ? `'${value}'` : value}`)
   return `{ ${fields.join(', ')} }`
 }
 

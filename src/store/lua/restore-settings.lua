@@ -1,7 +1,7 @@
 -- What a restore (restore.lua) does with the settings.
 
 -- The key and rule of each item in settings/restore-rules.ts. A scalar setting also has its field and
--- its default.
+-- its default, and a setting that shares its hash the fields of its part.
 local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
 
 -- Returns the rules of whole keys. The agents' data has none, and neither has a key of a later release.
@@ -41,8 +41,26 @@ local function replace_notifier_settings()
   end
 end
 
--- Applies the scalar settings. If `replaces`, it also makes room for those that are keys.
+-- Applies the scalar settings, and those that share a hash. If `replaces`, it makes room for whole keys.
 local function prepare_settings(replaces)
+  -- It is nested because the library is near Lua's limit of 200 locals.
+  local function adopt_part(item)
+    local key = '@PREFIX@' .. item.key
+    local function is_own(text) return (find(text, item.marker, 1, true) ~= nil) == item.isMarked end
+    local has_own = false
+    for _, text in ipairs(call('HVALS', key)) do has_own = has_own or is_own(text) end
+    local saved = call('HGETALL', STAGED .. item.key)
+    for i = 1, #saved, 2 do
+      local field, text = saved[i], saved[i + 1]
+      -- Without its record, what the restored baseline has kept could be neither listed nor put back.
+      local row = item.baselinePrefix and item.baselinePrefix .. field
+      if row and call('HEXISTS', STAGED .. 'c:baseline', row) == 1 then
+        call('HSET', key, field, text)
+      elseif not has_own and is_own(text) then
+        call('HSETNX', key, field, text)
+      end
+    end
+  end
   if replaces then replace_notifier_settings() end
   for _, item in ipairs(RESTORE_ITEMS) do
     if item.rule == 'adopt' then
@@ -50,6 +68,8 @@ local function prepare_settings(replaces)
         restore_scalar(item, replaces)
       elseif replaces then
         call('UNLINK', '@PREFIX@' .. item.key)
+      elseif item.marker then
+        adopt_part(item)
       end
     end
   end

@@ -11,7 +11,7 @@ import { SettingsCache } from '../../../../src/notifier/store/settings-cache.ts'
 import type { RestoreMode } from '../../../../src/protocol/cluster/restore-staging.ts'
 import { toRecordWrite } from '../../../../src/settings/configuration-edit.ts'
 import { STORED_SETTINGS } from '../../../../src/settings/registry.ts'
-import { listRestoreItems, type RestoreItem } from '../../../../src/settings/restore-rules.ts'
+import { listRestoreItems, type RestoreItem, selectPart } from '../../../../src/settings/restore-rules.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { migrateStore } from '../../../../src/store/migrate-store.ts'
 import { AGENT_SECRET } from '../../../support/acceptance.ts'
@@ -109,11 +109,29 @@ function sampleKey({ key, type }: (typeof STORED_KEYS)[number]): Sample {
     if (type === 'STREAM') return admin.xadd(name(), side === 'here' ? '2-0' : '1-0', 'e', side)
     return admin.hset(name(), SAMPLE_HASHES[key]?.(side) ?? { [side]: side })
   }
-  const read = ({ admin } = store) => {
+  const item = findItem(key)!
+  const read = async ({ admin } = store) => {
     if (type === 'SET') return admin.smembers(name())
-    return type === 'STREAM' ? admin.xrange(name(), '-', '+') : admin.hgetall(name())
+    return type === 'STREAM' ? admin.xrange(name(), '-', '+') : selectPart(item, await admin.hgetall(name()))
   }
-  return { item: findItem(key)!, label: key, write, read: async () => findSides(await read()) }
+  return { item, label: key, write, read: async () => findSides(await read()) }
+}
+
+const MARKED_RECORDS: Record<string, (side: Side) => { name: string; selector?: object }> = {
+  'c:intent': (side) => ({ name: `trace/${side}` }),
+  'c:acceptances': (side) => ({ name: `known-${side}`, selector: { kind: 'pattern' } }),
+}
+
+function sampleMarkedPart(item: RestoreItem): Sample {
+  return {
+    item,
+    label: `${item.key} ${item.name}`,
+    write({ admin }, side) {
+      const record = MARKED_RECORDS[item.key]!(side)
+      return admin.hset(prefix + item.key, record.name, JSON.stringify(record))
+    },
+    read: async () => findSides(selectPart(item, await store.admin.hgetall(prefix + item.key))),
+  }
 }
 
 function sampleScalar(item: RestoreItem): Sample {
@@ -131,6 +149,7 @@ function sampleScalar(item: RestoreItem): Sample {
 const SAMPLES = [
   ...STORED_KEYS.filter(({ type }) => type !== 'STRING').map(sampleKey),
   ...ITEMS.filter(({ scalar }) => scalar).map(sampleScalar),
+  ...ITEMS.filter(({ part }) => part?.isMarked).map(sampleMarkedPart),
 ]
 
 test('every key of the store has a rule, and every rule a key', () => {
@@ -185,6 +204,43 @@ describe('settings', () => {
         ...['enrollment', 'enrollment-token', 'audit-syslog'],
       ]),
     )
+  })
+
+  test.each([
+    ['intent', 'scheduled traces'],
+    ['scheduled traces', 'intent'],
+    ['acceptance', 'suppression'],
+    ['suppression', 'acceptance'],
+  ])('a cluster with its own %s adopts the %s from the same hash', async (own, other) => {
+    const kept = SAMPLES.find(({ item }) => item.name === own)!
+    const adopted = SAMPLES.find(({ item }) => item.name === other)!
+    await Promise.all([
+      kept.write(store, 'here'),
+      kept.write(backup, 'saved'),
+      adopted.write(backup, 'saved'),
+    ])
+    expect(await listByAction('data', 'adopted')).toEqual([other])
+    await restore()
+    expect([await kept.read(), await adopted.read()]).toEqual([['here'], ['saved']])
+  })
+
+  test('the baseline brings the acceptances that have taken losses out of it', async () => {
+    const key = keys.control('acceptances')
+    await store.admin.hset(key, 'alert-1', 'here', 'loss-all', 'here')
+    await backup.admin.hset(key, 'alert-2', 'saved', 'alert-3', 'saved', 'loss-all', 'saved')
+    await backup.admin.hset(keys.baseline, 'undo alert-2', '{}', 'undo loss-all', '{}')
+    expect(await plan('data')).toContainEqual({
+      name: 'acceptance',
+      action: 'merged',
+      detail: 'adds alert-2; changes loss-all; the backup also has alert-3',
+      isPassedOver: true,
+    })
+    await restore()
+    expect(await store.admin.hgetall(key)).toEqual({
+      'alert-1': 'here',
+      'alert-2': 'saved',
+      'loss-all': 'saved',
+    })
   })
 
   test('the plan names the records, and never their contents', async () => {
