@@ -46,7 +46,7 @@ async function withdrawPatterns(deps: AcknowledgmentDeps, name: string): Promise
   await editSection(deps, async (context) => {
     const change = await readNamedRecord(await context.openStore(), changeSetting, name)
     if (!change || change.report) return
-    if (!(await replaceRecord(context, changeSetting, { ...change, expect: [] }, change)))
+    if (!(await replaceRecord(context, changeSetting, { ...change, expect: [], acceptable: [] }, change)))
       throw new EditConflictError(apiErrors.create('configuration-outdated'))
   })
 }

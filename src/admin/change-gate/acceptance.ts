@@ -105,7 +105,7 @@ export async function acceptRemoval(
   { user, time }: { readonly user: string; readonly time: number },
 ): Promise<void> {
   const { stored } = await locateAcceptance(deps, change)
-  // An API token without the scope `accept` may have added patterns, which are for the report only.
+  // The acceptance may have been undone, and a token without the scope `accept` does not renew it.
   const accepted = stored?.selector.kind === 'change' ? stored.selector.expect : []
   const expect = removal.expect.filter((text) => accepted.includes(text))
   if (!stored || expect.length === 0) return

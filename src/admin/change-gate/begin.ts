@@ -37,8 +37,9 @@ export async function beginChange(
   if (unmatched) throw createChangeRefusal(`No node matches ${unmatched}. See: netq show agents`)
   if (await readNamedRecord(await openLocalStore(deps), snapshotSetting, name))
     throw new ApiError(apiErrors.create('moment-taken', { name }))
-  const draft = { ...request, hasSilence: silenceMs !== undefined, created: Date.now(), by: user }
   const expect = mayAccept ? request.expect : []
+  const hasSilence = silenceMs !== undefined
+  const draft = { ...request, acceptable: expect, hasSilence, created: Date.now(), by: user }
   const addresses = await fetchDeclaredAddresses(deps, { expect }).catch((error: unknown) => {
     throw createChangeRefusal(`netqd did not list the addresses to expect: ${errorMessage(error)}`)
   })

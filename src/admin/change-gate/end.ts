@@ -71,11 +71,11 @@ export async function endChange(
     if (since < change.time)
       throw createChangeRefusal(`Change ${name} began after this wait did. End it again`)
     if (change.report && (!request.again || change.report.time > since)) return closeChange(deps, change)
-    const patterns = mergePatterns(change, request)
+    const patterns = mergePatterns(change, request, caller)
     const isFinal = now - since >= request.timeout
     const until = since + request.timeout + OVERTIME_MS
     const declared = caller.mayAccept
-      ? await declarePatterns(deps, change, patterns.expect, { user: caller.user, until })
+      ? await declarePatterns(deps, change, patterns, { user: caller.user, until })
       : 'stored'
     if (typeof declared === 'object') reason = describeFailure(name, declared.error, isFinal)
     if (request.since === undefined || performance.now() > holdUntil || !caller.isConnected())
@@ -120,16 +120,16 @@ export async function endChange(
 const isRemovalPattern = (text: string) => namesRemoval(parseFindingPattern(text))
 
 /**
- * Makes the patterns those of the change's acceptance. After a write, the change has to be read again.
+ * Makes the acceptable patterns those of the change's acceptance. After a write, read the change again.
  * A change that has ended accepts only removals, or each `again` would resolve and repeat its pages.
  */
 async function declarePatterns(
   deps: ChangeGateDeps,
   change: PlannedChange,
-  patterns: readonly string[],
+  { expect: declared, acceptable }: ReturnType<typeof mergePatterns>,
   { user, until: waitEnd }: { readonly user: string; readonly until: number },
 ): Promise<'stored' | 'written' | { readonly error: unknown }> {
-  const expect = change.report ? patterns.filter(isRemovalPattern) : [...patterns]
+  const expect = change.report ? acceptable.filter(isRemovalPattern) : acceptable
   const until = change.report ? waitEnd : Math.max(waitEnd, change.time + ABANDONED_AFTER_MS)
   if (await isDeclared(deps, change, { expect, until })) return 'stored'
   const addresses = await fetchDeclaredAddresses(deps, { expect, at: change.time }).catch(
@@ -137,7 +137,8 @@ async function declarePatterns(
   )
   if ('error' in addresses) return addresses
   const acceptance = await planAcceptanceWrite(deps, change, { user, until, expect, addresses })
-  await replaceChange(deps, change.report ? change : { ...change, expect }, change, acceptance)
+  const next = change.report ? change : { ...change, expect: declared, acceptable }
+  await replaceChange(deps, next, change, acceptance)
   return 'written'
 }
 
@@ -161,13 +162,14 @@ async function closeChange(deps: ChangeGateDeps, change: PlannedChange): Promise
   return toChangeJson(change)
 }
 
-function mergePatterns(change: PlannedChange, request: EndRequest) {
+function mergePatterns(change: PlannedChange, request: EndRequest, { mayAccept }: ChangeCaller) {
   const merge = (key: 'expect' | 'ignore') => {
     const merged = [...new Set([...change[key], ...request[key]])]
     if (merged.length <= MAX_PATTERNS) return merged
     throw createChangeRefusal(`A change can ${key} at most ${MAX_PATTERNS} patterns. Use wildcards`)
   }
-  return { expect: merge('expect'), ignore: merge('ignore') }
+  const acceptable = [...new Set([...(change.acceptable ?? []), ...(mayAccept ? request.expect : [])])]
+  return { expect: merge('expect'), acceptable, ignore: merge('ignore') }
 }
 
 /** A node that the change has cut off looks quiet and Fresh, until its agent has missed three heartbeats. */

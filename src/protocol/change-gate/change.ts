@@ -12,6 +12,8 @@ export interface PlannedChange {
   readonly hasSilence: boolean
   readonly comment?: string | undefined
   readonly expect: readonly string[]
+  /** Those of `expect` that were given with the right to accept. The others count only for the report. */
+  readonly acceptable?: readonly string[] | undefined
   readonly ignore: readonly string[]
   /** Absent while the change is open. */
   readonly report?: GateReport | undefined

@@ -86,6 +86,8 @@ export interface SettlingReply {
 export const evaluationRequestSchema = z.object({
   name,
   expect: patterns,
+  /** The patterns that the removal may consist of. The default is all of `expect`. */
+  acceptable: z.array(z.string()).optional(),
   ignore: patterns,
   /** The start of the wait. */
   since: z.number(),

@@ -54,7 +54,10 @@ export const toRowSubject = (change: ParsedChange): FindingSubject => ({
  * Adds the configuration edits, and the other rows that differ between the start and the end. Returns the
  * declared removals among them, if any.
  */
-export async function addDifferences(context: GateContext): Promise<ChangeRemoval | undefined> {
+export async function addDifferences(
+  context: GateContext,
+  acceptable: readonly string[],
+): Promise<ChangeRemoval | undefined> {
   const { range, report, scope } = context
   const changes: ParsedChange[] = []
   await scanHosts(range, (hostname) => {
@@ -81,12 +84,18 @@ export async function addDifferences(context: GateContext): Promise<ChangeRemova
     const follows = origin && `follows from ${origin.table.name} ${formatRowName(origin)}`
     addDifference(context, toRowSubject(change), isWorkload(origin ?? change) ? 'workload' : follows)
   }
-  return findRemoval(changes, scope)
+  return findRemoval(changes, scope, acceptable)
 }
 
-function findRemoval(changes: readonly ParsedChange[], scope: ChangeScope): ChangeRemoval | undefined {
+function findRemoval(
+  changes: readonly ParsedChange[],
+  scope: ChangeScope,
+  acceptable: readonly string[],
+): ChangeRemoval | undefined {
   const removed = changes.filter(({ after }) => !after)
-  const patterns = new Map(removed.map((change) => [change, scope.listRemovalPatterns(toRowSubject(change))]))
+  const listPatterns = (change: ParsedChange) =>
+    scope.listRemovalPatterns(toRowSubject(change)).filter((text) => acceptable.includes(text))
+  const patterns = new Map(removed.map((change) => [change, listPatterns(change)]))
   const isDeclared = (change: ParsedChange) => patterns.get(change)!.length > 0
   if (!removed.some(isDeclared)) return undefined
   const derived = findDerivedRows(removed, isDeclared)

@@ -68,7 +68,7 @@ async function evaluateChange(request: EvaluationRequest, context: GateContext):
   if (obstacle) builder.add('settling', 'unknown', obstacle)
   await addFailures(context)
   await addOutages(context)
-  const removal = await addDifferences(context)
+  const removal = await addDifferences(context, request.acceptable ?? request.expect)
   await addInterruptions(context)
   await addMissingData(context)
   const report = builder.build(range.to, scope.listUnmatched())

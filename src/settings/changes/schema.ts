@@ -15,6 +15,7 @@ export const changeSetting: SettingStorage<PlannedChange> = {
     hasSilence: z.boolean(),
     comment: safeTextSchema.optional(),
     expect: textListSchema,
+    acceptable: textListSchema.optional(),
     ignore: textListSchema,
     report: gateReportSchema.optional(),
   }),

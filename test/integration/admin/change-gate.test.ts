@@ -122,6 +122,26 @@ it('accepts nothing for a caller who may not', async () => {
   expect(await listAcceptances()).toEqual([])
 })
 
+it("does not accept that caller's patterns when an operator ends the change", async () => {
+  await beginChange(deps, { name: 'work', expect: ['check-bgp', 'route'] }, { ...caller, mayAccept: false })
+  await endChange(deps, { name: 'work' }, caller)
+  expect(await listAcceptances()).toEqual([])
+  await endChange(deps, { name: 'work', expect: ['route'] }, caller)
+  await endChange(deps, { name: 'work' }, caller)
+  expect(await listAcceptances()).toMatchObject([{ selector: { expect: ['route'] } }])
+  expect(await list()).toMatchObject([{ expect: ['check-bgp', 'route'] }])
+})
+
+it('accepts only the acceptable removals when a change is ended again', async () => {
+  await save({
+    ...buildSampleChange(Date.now() - 1000, 'work'),
+    expect: ['route:10.1.*', 'bgp'],
+    acceptable: ['bgp'],
+  })
+  await endChange(deps, { name: 'work', again: true }, caller)
+  expect(await listAcceptances()).toMatchObject([{ selector: { expect: ['bgp'] } }])
+})
+
 it('leaves a suppression of the same name alone', async () => {
   const suppression = {
     name: 'change-work',

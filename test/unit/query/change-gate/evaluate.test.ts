@@ -10,6 +10,8 @@ import { toNodeList } from '../../../../src/protocol/outages/node-list.ts'
 import type { OutageState } from '../../../../src/protocol/outages/outage.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../../../src/protocol/query/specs.ts'
 import { changeSetting } from '../../../../src/settings/changes/schema.ts'
+import { formatRowKey } from '../../../../src/tables/core/table.ts'
+import { findTable } from '../../../../src/tables/index.ts'
 import { FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
@@ -61,10 +63,25 @@ async function evaluate(options: Partial<EvaluationRequest> = {}) {
     undefined,
     sources,
   )
-  const { report, reason } = JSON.parse(body) as { report?: GateReport; reason?: string }
+  const { report, reason, removal } = JSON.parse(body) as {
+    report?: GateReport
+    reason?: string
+    removal?: object
+  }
   const lines = report?.findings.map((finding) => Object.values(finding).filter(Boolean).join(' '))
-  return { report, reason, verdict: report?.verdict, text: lines?.join('\n') }
+  return { report, reason, removal, verdict: report?.verdict, text: lines?.join('\n') }
 }
+
+it('leaves the patterns that are only for the report out of the removal', async () => {
+  const key = formatRowKey(findTable('bgp')!, session('swp10', 'established').bgp)
+  for (const host of ['leaf01', 'spine01']) fixture.add(BEGIN + 1000, host, { bgp: key })
+  const { removal } = await evaluate({
+    expect: ['bgp', 'bgp@leaf01'],
+    acceptable: ['bgp@leaf01'],
+    isFinal: true,
+  })
+  expect(removal).toMatchObject({ expect: ['bgp@leaf01'], rows: [{ hostname: 'leaf01', table: 'bgp' }] })
+})
 
 describe('failures', () => {
   it('passes one that existed before', async () => {
