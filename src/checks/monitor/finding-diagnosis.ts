@@ -7,7 +7,6 @@ import {
   diagnoseDaemon,
   type PortName,
 } from '../../protocol/alerts/diagnosis.ts'
-import { AFTERMATH_MS } from '../../protocol/alerts/timing.ts'
 import { getUnreadableHoldMs } from '../../protocol/alerts/unreadable-hold.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -16,7 +15,6 @@ import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable } from '../../tables/rou
 import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
-import { macConsistencyTest } from '../evpn-mac-consistency.ts'
 import { VTEP_ADDRESS_TEST } from '../evpn-vtep-faults.ts'
 import { oneWayLldpTest } from '../lldp-gaps.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
@@ -63,8 +61,6 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
     kind,
     object: `${test} ${toSubject(check, finding)}`,
     ...(about.vni !== undefined && { vnis: [about.vni], signatures: [`${test} ${hostname}`] }),
-    // A run may fall into the time in which a VTEP learns the others' hosts.
-    ...(test === macConsistencyTest.name && { holdMs: AFTERMATH_MS }),
     ...(test === VTEP_ADDRESS_TEST && { isVtepMissing: true }),
     ...(vteps.size > 0 && { remoteNodes: snapshot.hostnames.filter(hasVtep) }),
   }

@@ -26,6 +26,7 @@ import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { AcceptanceMatcher, ActiveAcceptances } from './acceptance-matcher.ts'
 import { buildReportWithAccepted } from './accepted-report.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
+import { FailureConfirmer } from './failure-confirmer.ts'
 import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { PathWatcher } from './path-watcher.ts'
@@ -100,6 +101,7 @@ export class CheckMonitor {
   private suppressions = new SuppressionWatcher()
   private readonly servers = new ServerView()
   private readonly serverReports = new ServerReports()
+  private readonly confirmer = new FailureConfirmer()
   private readonly views = new ValidationViews()
   private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
@@ -427,9 +429,11 @@ export class CheckMonitor {
     })
     const result = snapshot.observe(observer, () => evaluate(snapshot, hostnames))
     const { report: plainReport, findings } = toReport(result, snapshot)
-    const report = servers
+    const adapted = servers
       ? this.serverReports.adapt(test.name, plainReport, result, snapshot, now)
       : plainReport
+    const { report, ...pace } =
+      test.keyword === undefined ? { report: adapted } : this.confirmer.confirm(adapted, findings, now)
     const failing = [...result.failed, ...result.accepted, ...result.suppressed]
     const unverified = result.unknownByTest.filter(({ listParts }) => listParts)
     this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances, snapshot.at)
@@ -471,6 +475,7 @@ export class CheckMonitor {
         refreshMs,
         settleMs: readsClock ? test.settleMs : undefined,
         isPartial: report.isPartial,
+        ...pace,
       },
       now,
     )

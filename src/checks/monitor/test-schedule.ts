@@ -34,6 +34,11 @@ const PERIODIC_DELAY_MS = 60_000
 const MIN_PERIODIC_PAUSE_MS = 15_000
 /** The share of one core that a periodic test gets. It keeps the other tests waiting while it runs. */
 const PERIODIC_SHARE = 0.001
+/**
+ * Its share while it fails, since only a run can resolve the alert. At most every second run comes sooner, to
+ * confirm a new failure, so the test never takes more than twice this.
+ */
+const FAILING_PERIODIC_SHARE = 0.01
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
@@ -92,6 +97,10 @@ export interface TestRun {
   /** Run once more this long after a change, because the test ignores recent rows. */
   readonly settleMs: number | undefined
   readonly isPartial?: boolean
+  /** For a periodic test: true while a failure has yet to be seen to end. */
+  readonly isFailing?: boolean
+  /** For a periodic test: when a run can confirm a new failure. */
+  readonly confirmAt?: number
 }
 
 interface ScheduledTest {
@@ -107,6 +116,8 @@ interface ScheduledTest {
   dueAt: number
   /** The end of a periodic test's pause. */
   pausedUntil: number
+  /** True if that pause was shortened to confirm a failure. */
+  isHurried?: boolean
   changedAt: number
   /** Set if its data has changed since its last run: the time up to which its result holds. */
   behindSince: number | undefined
@@ -218,14 +229,19 @@ export class TestSchedule {
   /** @param startedAt the time as of which the run saw the data */
   recordRun(
     id: string,
-    { costMs, inputs, refreshMs, settleMs, isPartial }: TestRun,
+    { costMs, inputs, refreshMs, settleMs, isPartial, isFailing, confirmAt = Infinity }: TestRun,
     startedAt: number,
   ): void {
     const test = this.tests.get(id)!
     if (isSelfPaced(test.kind)) {
-      const pausedUntil = startedAt + Math.max(MIN_PERIODIC_PAUSE_MS, costMs / PERIODIC_SHARE)
+      const share = isFailing ? FAILING_PERIODIC_SHARE : PERIODIC_SHARE
+      const pacedUntil = startedAt + Math.max(MIN_PERIODIC_PAUSE_MS, costMs / share)
+      // A run that `makeDue` has forced is too early to be the confirmation.
+      const wasHurried = test.isHurried && startedAt >= test.pausedUntil
+      const isHurried = !wasHurried && confirmAt < pacedUntil
+      const pausedUntil = isHurried ? confirmAt : pacedUntil
       const dueAt = test.kind === 'servers' ? Infinity : Math.max(pausedUntil, startedAt + refreshMs)
-      this.tests.set(id, { ...test, costMs, inputs, dueAt, pausedUntil })
+      this.tests.set(id, { ...test, costMs, inputs, dueAt, pausedUntil, isHurried })
       return
     }
     // Charging for the runs that fill the caches would blind a new master for a minute.

@@ -114,3 +114,16 @@ test('runs a deferred test only after the alerts of a change, and within a budge
   expect(measureShare({ deferred: 500 }, starts)).toBeLessThan(0.035)
   expect(findLongestGap(starts.paths!)).toBeLessThan(1700)
 })
+
+test('a periodic test that finds a new failure in every run takes at most 2 % of a core', () => {
+  const schedule = new TestSchedule()
+  const run = { costMs: 7000, inputs: INPUTS, refreshMs: 15_000, settleMs: undefined, isFailing: true }
+  const starts: number[] = []
+  schedule.setTests(new Map([['macs', 'periodic']]), 0)
+  for (let now = schedule.findDueTime(); now < 10 * HOUR_MS; now = schedule.findDueTime()) {
+    starts.push(now)
+    schedule.recordRun('macs', { ...run, confirmAt: now + 60_000 }, now)
+  }
+  expect(starts.slice(0, 4)).toEqual([60_000, 120_000, 820_000, 880_000])
+  expect((starts.length * run.costMs) / (10 * HOUR_MS)).toBeLessThan(0.02)
+})

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { CheckConditions } from '../../../../src/alerts/checks/check-conditions.ts'
+import { macConsistencyTest } from '../../../../src/checks/evpn-mac-consistency.ts'
 import { LiveModel } from '../../../../src/checks/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/checks/monitor/monitor.ts'
 import type { AlertCondition } from '../../../../src/protocol/alerts/condition.ts'
@@ -46,7 +47,7 @@ class Rig {
   private sequence = 0
   private readonly monitor = new CheckMonitor(ALL_CHECKS, new LiveModel(async () => true), {
     now: () => this.now,
-    cost: () => 0,
+    cost: () => this.spentMs,
   })
 
   constructor(network = createFabric(), stored: readonly AlertCondition[] = []) {
@@ -228,17 +229,67 @@ describe('check evpn mac-consistency', () => {
     return network
   }
 
-  test('first runs after a minute, and raises an alert without changing the result of check evpn', async () => {
+  test('raises an alert a minute after its first run, without changing the result of check evpn', async () => {
     const rig = await new Rig(createOverlay()).run(30)
     const listOwn = () => rig.list('evpn').filter(({ item }) => item.testId.endsWith('MAC Consistency'))
     const before = rig.getVerdict('evpn')
     expect(listOwn()).toEqual([])
-    await rig.run(40)
+    await rig.run(90)
+    expect(listOwn()).toEqual([])
+    await rig.run(10)
     expect(listOwn().map(({ message }) => message)).toEqual([
       'leaf01 VNI 10: EVPN: no MACs learned from VTEP 10.0.0.2',
       'leaf02 VNI 10: EVPN: no MACs learned from VTEP 10.0.0.1',
     ])
     expect(rig.getVerdict('evpn')).toEqual(before)
+  })
+
+  describe('that takes 7 s', () => {
+    const listOwn = (rig: Rig) => rig.list('evpn').filter(({ item }) => item.testId.endsWith('Consistency'))
+    const repair = ({ network }: Rig) => network.drop('mac', () => true)
+    /** Returns the number of its runs. */
+    async function run(rig: Rig, seconds: number): Promise<number> {
+      const { createEvaluator } = macConsistencyTest
+      const spy = vi.spyOn(macConsistencyTest, 'createEvaluator').mockImplementation((...args) => {
+        rig.spentMs += 7 * SECOND
+        return createEvaluator(...args)
+      })
+      await rig.run(seconds)
+      const count = spy.mock.calls.length
+      spy.mockRestore()
+      return count
+    }
+
+    test('raises no alert for a failure that its second run does not find', async () => {
+      const rig = new Rig(createOverlay())
+      expect([await run(rig, 100), listOwn(rig)]).toEqual([1, []])
+      repair(rig)
+      expect([await run(rig, 30), listOwn(rig)]).toEqual([1, []])
+      expect(await run(rig, 900)).toBe(0)
+    })
+
+    test('confirms a failure after a minute, and sees its repair within 12 minutes', async () => {
+      const rig = new Rig(createOverlay())
+      expect(await run(rig, 130)).toBe(2)
+      const [condition] = listOwn(rig)
+      repair(rig)
+      expect([await run(rig, 720), rig.conditions.isCleared(condition)]).toEqual([1, true])
+    })
+
+    test('keeps looking for the repair while the failing nodes are silent', async () => {
+      const rig = new Rig(createOverlay())
+      await run(rig, 130)
+      rig.network.silent('leaf01').silent('leaf02')
+      expect(await run(rig, 1440)).toBe(2)
+    })
+
+    test('does not resolve an alert while a restarted server confirms its failure', async () => {
+      const rig = new Rig(createOverlay())
+      await run(rig, 130)
+      const [condition] = listOwn(rig)
+      const restarted = new Rig(createOverlay(), [condition])
+      expect([await run(restarted, 100), restarted.conditions.isCleared(condition)]).toEqual([1, false])
+    })
   })
 
   test('reads no MAC addresses in a network without EVPN', async () => {
