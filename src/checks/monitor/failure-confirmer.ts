@@ -1,3 +1,4 @@
+import type { AlertCondition } from '../../protocol/alerts/condition.ts'
 import { AFTERMATH_MS } from '../../protocol/alerts/timing.ts'
 import type { TestReport } from '../../protocol/checks/continuous-checks.ts'
 import type { TestRun } from './test-schedule.ts'
@@ -11,11 +12,25 @@ interface Failure {
 
 /**
  * Withholds a failure of a periodic test until a run at least a minute later finds it too. One run is only a
- * sample, which may fall into the time in which a VTEP learns the others' hosts.
+ * sample, which may fall into the time in which a VTEP learns the others' hosts. A node that has lost a
+ * session or a path lacks hosts for that reason, which has its own alert, so its minute begins at the repair.
  */
 export class FailureConfirmer {
   /** By test and condition key. */
   private readonly failures = new Map<string, ReadonlyMap<string, Failure>>()
+  /** By test, the nodes that have lost a session or a path. */
+  private readonly impaired = new Map<string, ReadonlySet<string>>()
+  private readonly repairTimes = new Map<string, number>()
+
+  /** Takes the report of a test that is not periodic, and returns it as it is. */
+  follow(report: TestReport, now: number): { readonly report: TestReport } {
+    const nodes = new Set([...report.conditions, ...(report.accepted ?? [])].flatMap(listImpairedNodes))
+    for (const node of this.impaired.get(report.id)?.difference(nodes) ?? []) this.repairTimes.set(node, now)
+    for (const [node, time] of this.repairTimes) if (now - time > AFTERMATH_MS) this.repairTimes.delete(node)
+    if (nodes.size > 0) this.impaired.set(report.id, nodes)
+    else this.impaired.delete(report.id)
+    return { report }
+  }
 
   /** @param findings by the keys of the conditions that are failures, as opposed to lost coverage */
   confirm(
@@ -28,7 +43,10 @@ export class FailureConfirmer {
     const isUnchecked = ({ hostname }: Failure) => report.isPartial || report.unknownHosts.includes(hostname)
     const failures = new Map([...earlier].filter(([, one]) => one.isConfirmed && isUnchecked(one)))
     for (const { key, hostname } of report.conditions.filter(({ key }) => findings.has(key))) {
-      const confirmAt = earlier.get(key)?.confirmAt ?? now + AFTERMATH_MS
+      const { confirmAt: dueAt = now + AFTERMATH_MS, isConfirmed } = earlier.get(key) ?? {}
+      const confirmAt = isConfirmed
+        ? dueAt
+        : Math.max(dueAt, this.findRepairTime(hostname, now) + AFTERMATH_MS)
       failures.set(key, { hostname, confirmAt, isConfirmed: now >= confirmAt })
     }
     this.failures.set(report.id, failures)
@@ -44,4 +62,14 @@ export class FailureConfirmer {
       confirmAt: Math.min(...withheld.map(({ key }) => failures.get(key)!.confirmAt)),
     }
   }
+
+  private findRepairTime(hostname: string, now: number): number {
+    if (this.impaired.values().some((nodes) => nodes.has(hostname))) return now
+    return this.repairTimes.get(hostname) ?? -Infinity
+  }
+}
+
+function listImpairedNodes({ scope, severity, hostname, diagnosis }: AlertCondition): string[] {
+  if (severity !== 'ERROR' || (scope !== 'session' && scope !== 'path')) return []
+  return [hostname, ...(diagnosis?.loss?.from ?? []), ...(diagnosis?.loss?.to ?? [])]
 }

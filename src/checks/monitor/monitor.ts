@@ -433,7 +433,9 @@ export class CheckMonitor {
       ? this.serverReports.adapt(test.name, plainReport, result, snapshot, now)
       : plainReport
     const { report, ...pace } =
-      test.keyword === undefined ? { report: adapted } : this.confirmer.confirm(adapted, findings, now)
+      test.keyword === undefined
+        ? this.confirmer.follow(adapted, now)
+        : this.confirmer.confirm(adapted, findings, now)
     const failing = [...result.failed, ...result.accepted, ...result.suppressed]
     const unverified = result.unknownByTest.filter(({ listParts }) => listParts)
     this.suppressions.noteRun(name, report, [...failing, ...unverified], matcher, acceptances, snapshot.at)

@@ -10,7 +10,7 @@ import { ALL_CHECKS } from '../../../../src/query/checks/index.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import { withBuiltinValidations } from '../../../../src/settings/validations/schema.ts'
 import { readLimit } from '../../../support/limits.ts'
-import { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { HOUR, healthyServer, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 
 const ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
@@ -215,13 +215,19 @@ describe('check cluster', () => {
 })
 
 describe('check evpn mac-consistency', () => {
-  /** Two VTEPs with a host each, of which neither has learned the other's. */
-  function createOverlay(): FakeNetwork {
+  const SESSION = { vrf: 'default', peerName: 'swp51' }
+
+  /** Two VTEPs that reach each other, with a host each, of which neither has learned the other's. */
+  function createOverlay(cutOff?: string): FakeNetwork {
     const network = createFabric()
     for (const n of [1, 2]) {
       const leaf = `leaf0${n}`
       network.put('evpn', leaf, { vni: 10, type: 'L2', vtepIp: `10.0.0.${n}` })
-      network.put('vxlan', leaf, { interface: 'vni10', vni: 10, vlan: 10, vtepIp: `10.0.0.${n}` })
+      const [vtepIp, remote] = [`10.0.0.${n}`, `10.0.0.${3 - n}`]
+      network.put('vxlan', leaf, { interface: 'vni10', vni: 10, vlan: 10, vtepIp, replicationList: [remote] })
+      network.put('bgp', leaf, { ...SESSION, state: leaf === cutOff ? 'failed' : 'established' })
+      network.route(leaf, `${remote}/32`, [`${linkLocal('spine01', `swp${n}`)}: swp51`])
+      network.route('spine01', `${vtepIp}/32`, [`${linkLocal(leaf, 'swp51')}: swp${n}`])
       network.put('link', leaf, { interface: 'vni10', type: 'vxlan', state: 'up', master: 'bridge' })
       const mac = { macAddress: `00:02:00:00:00:0${n}`, vlan: 10, bridge: 'bridge' }
       network.put('mac', leaf, { ...mac, remote: false, origin: false })
@@ -242,6 +248,12 @@ describe('check evpn mac-consistency', () => {
       'leaf02 VNI 10: EVPN: no MACs learned from VTEP 10.0.0.1',
     ])
     expect(rig.getVerdict('evpn')).toEqual(before)
+  })
+
+  test('raises none on a node that has lost its session, which explains the missing hosts', async () => {
+    const rig = await new Rig(createOverlay('leaf01')).run(300)
+    const own = rig.list('evpn').filter(({ item }) => item.testId.endsWith('MAC Consistency'))
+    expect(own.map(({ hostname }) => hostname)).toEqual(['leaf02'])
   })
 
   describe('that takes 7 s', () => {
