@@ -11,8 +11,10 @@ import { countRuns, sample } from '../../support/thorough.ts'
 const SEEDS = sample(
   'sequences of faults and commands',
   Array.from({ length: 300 }, (_, i) => i),
-  countRuns(6),
+  countRuns(4),
 )
+/** With the logic of 0.5.0, these find a suppression that hides a later loss, and a muted hourly outage. */
+const REGRESSION_SEEDS = [157, 172]
 const ACTIONS_PER_SEQUENCE = 20
 /** After this time, netq must have acted on a change. */
 const SETTLE_S = 30
@@ -79,7 +81,9 @@ class Trial {
 
   async act() {
     const { random } = this
-    const fault = random.pick(FAULTS)
+    // Most of what can go wrong takes several steps with one fault.
+    const fault = this.lastFault && random.next() < 0.6 ? this.lastFault : random.pick(FAULTS)
+    this.lastFault = fault
     const alert = this.findAlert(fault)
     const roll = random.next()
     if (roll < 0.1) await this.failOver()
@@ -222,8 +226,11 @@ class Trial {
   }
 }
 
-test.each(SEEDS)('every failure pages once, unless an operator said otherwise: seed %i', async (seed) => {
-  const trial = new Trial(seed, await simulateCluster(toNetwork([])))
-  for (let i = 0; i < ACTIONS_PER_SEQUENCE; i++) await trial.act()
-  await trial.finish()
-})
+test.each([...REGRESSION_SEEDS, ...SEEDS])(
+  'every failure pages once, unless an operator said otherwise: seed %i',
+  async (seed) => {
+    const trial = new Trial(seed, await simulateCluster(toNetwork([])))
+    for (let i = 0; i < ACTIONS_PER_SEQUENCE; i++) await trial.act()
+    await trial.finish()
+  },
+)
