@@ -1,5 +1,6 @@
 import { isMissingTool } from '../protocol/agent/missing-tools.ts'
 import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../protocol/alerts/unreadable-hold.ts'
+import { VERDICT_SERIES } from '../protocol/checks/verdict-record.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -19,7 +20,6 @@ import {
   quotaReasons,
 } from '../protocol/messages/quota-reasons.ts'
 import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
-import { VERDICT_SERIES } from '../protocol/checks/verdict-record.ts'
 import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../protocol/poller/poll-status.ts'
 import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/read-model.ts'

@@ -49,7 +49,10 @@ const columns = defineColumns({
 const fields = {
   name: stringSchema,
   check: stringSchema,
-  every: { ...withFormat(numberSchema, 'seconds'), description: 'interval of the rows of its history, in seconds' },
+  every: {
+    ...withFormat(numberSchema, 'seconds'),
+    description: 'interval of the rows of its history, in seconds',
+  },
   verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
   judged: numberSchema,

@@ -46,7 +46,18 @@ test('a threshold notifies only its channel, once when it fires and once when it
     return result.out
   }
   // A rule reaches the channel that it names, whatever that channel's severity.
-  await run('add', 'channel', 'webhook', 'chosen', 'url', chosen.url, 'secret', SECRET, 'severity', 'CRITICAL')
+  await run(
+    'add',
+    'channel',
+    'webhook',
+    'chosen',
+    'url',
+    chosen.url,
+    'secret',
+    SECRET,
+    'severity',
+    'CRITICAL',
+  )
   await run('add', 'channel', 'webhook', 'other', 'url', other.url, 'secret', SECRET)
   node.start()
   await run('add', 'tca', 'event_id', 'TCA_SENSOR_STATE', 'severity', 'error', 'channel', 'chosen')

@@ -54,7 +54,12 @@ const CASES: Case[] = [
   ['backup-recipients', 'add backup-recipient vault key <recipient>', 'show backup-recipient', /^vault /m],
   ['snapshots', 'add snapshot before', 'show snapshot', /^before /m],
   ['changes', 'change begin recabling', 'change list', /^recabling /m],
-  ['acceptances', 'add suppression spare check interfaces about swp3* for 1d', 'show suppression', /^spare /m],
+  [
+    'acceptances',
+    'add suppression spare check interfaces about swp3* for 1d',
+    'show suppression',
+    /^spare /m,
+  ],
   ['validations', 'add validation peering type bgp every 5m', 'config ts show validation', /^peering +bgp /m],
   ['sites', 'add site london local', 'show site', /^london /m],
   ['thresholds', 'add tca event_id TCA_SENSOR_STATE tca_name psu', 'show tca', /^psu /m],

@@ -125,6 +125,8 @@ test('a selector that matches no node never looks like a good result', async () 
       err: expect.stringContaining('No node matches role=leef'),
     })
   expect((await readJson('check agents hostnames leaf01,role=leef')).verdict).not.toBe('passed')
-  expect((await netq('add suppression s check bgp hostname role=leef for 1h')).out).toContain('Warning: no node')
+  expect((await netq('add suppression s check bgp hostname role=leef for 1h')).out).toContain(
+    'Warning: no node',
+  )
   expect(await netq('add label leef* role=leaf')).toMatchObject({ status: 1 })
 })

@@ -223,7 +223,8 @@ describe('check evpn mac-consistency', () => {
     for (const n of [1, 2]) {
       const leaf = `leaf0${n}`
       network.put('evpn', leaf, { vni: 10, type: 'L2', vtepIp: `10.0.0.${n}` })
-      const [vtepIp, remote] = [`10.0.0.${n}`, `10.0.0.${3 - n}`]
+      const vtepIp = `10.0.0.${n}`
+      const remote = `10.0.0.${3 - n}`
       network.put('vxlan', leaf, { interface: 'vni10', vni: 10, vlan: 10, vtepIp, replicationList: [remote] })
       network.put('bgp', leaf, { ...SESSION, state: leaf === cutOff ? 'failed' : 'established' })
       network.route(leaf, `${remote}/32`, [`${linkLocal('spine01', `swp${n}`)}: swp51`])
