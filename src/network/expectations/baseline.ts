@@ -189,9 +189,15 @@ export class Baseline {
 
   /** Returns the edit that gives a node another name; undefined if nothing is expected of it. */
   planRename(from: string, to: string): BaselineEdit | undefined {
-    const rename = (expectations: Expectations) => renameNode(expectations, from, to)
+    const toRenamed = (expectations: Expectations) => renameNode(expectations, from, to)
     const oldAgents = new Set(this.oldAgents.values().map((name) => renameHost(name, from, to)))
-    return this.planEdit(rename(this.expectations), false, oldAgents, this.accepted, this.undoLog.map(rename))
+    return this.planEdit(
+      toRenamed(this.expectations),
+      false,
+      oldAgents,
+      this.accepted,
+      this.undoLog.map(toRenamed),
+    )
   }
 
   /**
