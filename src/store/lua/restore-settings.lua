@@ -51,7 +51,8 @@ local function prepare_settings(replaces)
     for _, text in ipairs(call('HVALS', key)) do has_own = has_own or is_own(text) end
     local saved = call('HGETALL', STAGED .. item.key)
     for i = 1, #saved, 2 do
-      local field, text = saved[i], saved[i + 1]
+      local field = saved[i]
+      local text = saved[i + 1]
       -- Without its record, what the restored baseline has kept could be neither listed nor put back.
       local row = item.baselinePrefix and item.baselinePrefix .. field
       if row and call('HEXISTS', STAGED .. 'c:baseline', row) == 1 then
