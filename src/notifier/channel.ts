@@ -14,7 +14,10 @@ export interface Notification {
 export interface SendResult {
   /** The number of leading notifications that the receiver accepted. They are not sent again. */
   readonly accepted: number
-  /** The reason that the next one failed, without secrets. Absent if all were accepted. */
+  /**
+   * The reason that the next one failed, without secrets. Absent if none failed. A channel with a slow receiver
+   * stops early without one, so that an alert can go first. The caller then sends the rest without a backoff.
+   */
   readonly problem?: string
   /** The delay that the receiver requested before a retry. */
   readonly retryAfterMs?: number

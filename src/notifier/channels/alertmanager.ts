@@ -50,8 +50,15 @@ class AlertmanagerChannel implements Channel {
     return this.postBatches(notifications, (notification, now) => this.toAlerts(notification, now), signal)
   }
 
-  refresh(firing: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    return this.postBatches(firing, ({ event }, now) => [toFiringAlert(event, now)], signal)
+  /** Sends them all, however slow the receiver is, because it would end those that are left out. */
+  async refresh(firing: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+    const toAlerts = ({ event }: Notification, now: number) => [toFiringAlert(event, now)]
+    let accepted = 0
+    while (true) {
+      const result = await this.postBatches(firing.slice(accepted), toAlerts, signal)
+      accepted += result.accepted
+      if (result.problem !== undefined || accepted === firing.length) return { ...result, accepted }
+    }
   }
 
   forget(): void {
@@ -71,11 +78,11 @@ class AlertmanagerChannel implements Channel {
   ): Promise<SendResult> {
     // An empty request delivers the missed ends, and shows when a member is back.
     if (notifications.length === 0 && this.memberProblem !== undefined) await this.post([], signal)
-    const result = await this.batcher.send(notifications, (batch) => {
+    const result = await this.batcher.send(notifications, signal, (batch, batchSignal) => {
       const now = Date.now()
       return this.post(
         batch.flatMap((notification) => toAlerts(notification, now)),
-        signal,
+        batchSignal,
       )
     })
     return this.memberProblem === undefined ? result : { ...result, partialProblem: this.memberProblem }

@@ -1,6 +1,6 @@
 import { toSettledTime } from '../../base/platform/clock.ts'
 import type { Backlog, Notification, SendResult, SettledNotification } from '../channel.ts'
-import { AdaptiveBatcher, type DeliveryFailure, type DeliveryResult } from './adaptive-batcher.ts'
+import type { AdaptiveBatcher, DeliveryFailure, DeliveryResult } from './adaptive-batcher.ts'
 
 /** Greylisting usually lasts 1 to 5 minutes. */
 const RETRY_INTERVAL_MS = 60_000
@@ -21,6 +21,8 @@ export type MailResult =
 
 export interface MailSender {
   readonly recipients: readonly string[]
+  /** It outlives the backlog, which is loaded again whenever the duty returns. */
+  readonly batcher: AdaptiveBatcher
   deliver(batch: readonly Notification[], to: readonly string[], signal: AbortSignal): Promise<MailResult>
 }
 
@@ -38,7 +40,6 @@ interface DeferredEntry {
  */
 export class EmailBacklog implements Backlog {
   private readonly sender: MailSender
-  private readonly batcher = new AdaptiveBatcher(MAX_BATCH_SIZE)
   private readonly settled: SettledNotification[] = []
   private entries: DeferredEntry[]
   private notBefore = 0
@@ -60,7 +61,7 @@ export class EmailBacklog implements Backlog {
   }
 
   send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    return this.batcher.send(notifications, (batch) => this.sendBatch(batch, signal))
+    return this.sender.batcher.send(notifications, signal, (batch, stop) => this.sendBatch(batch, stop))
   }
 
   isDue(): boolean {

@@ -8,6 +8,7 @@ import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts
 import type { Notification } from '../channel.ts'
 import { formatSeverityCounts, summarizeBatch } from '../page/format.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
+import { AdaptiveBatcher } from './adaptive-batcher.ts'
 import { EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
 import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { chooseGreetingName } from './mail-greeting.ts'
@@ -20,6 +21,7 @@ type Transport = Awaited<ReturnType<typeof connect>>
 /** Sends mail over one SMTP connection, which is reused until the server closes it. */
 class Mailer implements MailSender {
   readonly recipients: readonly string[]
+  readonly batcher = new AdaptiveBatcher(500)
   private readonly settings: EmailSettings
   private readonly context: ChannelContext
   private transport: Promise<Transport> | undefined

@@ -29,7 +29,7 @@ export const pagerDutyIntegration: IntegrationType<'pagerduty'> = {
     const singles = new AdaptiveBatcher(1)
     return {
       send: (notifications, signal) =>
-        singles.send(notifications, ([notification]) =>
+        singles.send(notifications, signal, ([notification]) =>
           client.enqueue(toPagerDutyEvent(notification!), signal),
         ),
       createBacklog: (state) => new PagerDutyBacklog(client, state),

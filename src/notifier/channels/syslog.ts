@@ -4,6 +4,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { isProgrammingError } from '../../base/platform/log.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import type { Channel, Notification, SendResult } from '../channel.ts'
+import { BatchSizer } from './batch-sizer.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
 
@@ -80,6 +81,8 @@ class TcpSyslogChannel implements Channel {
   private readonly target: SyslogServer
   private readonly server: string
   private readonly timeoutMs: number
+  /** Not an `AdaptiveBatcher`: the kernel would accept its trial even if the collector reads nothing. */
+  private readonly sizer = new BatchSizer()
   private socket: Socket | undefined
   /** The last batch written. It moves to `unconfirmed`, to be resent, if the connection fails. */
   private lastBatch: Buffer = Buffer.alloc(0)
@@ -92,18 +95,22 @@ class TcpSyslogChannel implements Channel {
   }
 
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    const batch = Buffer.concat(notifications.map((notification) => this.frame(notification)))
+    const count = Math.min(notifications.length, this.sizer.getSize())
+    const batch = Buffer.concat(notifications.slice(0, count).map((notification) => this.frame(notification)))
+    const startedAt = performance.now()
     const timeout = AbortSignal.timeout(this.timeoutMs)
     const stop = AbortSignal.any([signal, timeout])
     try {
       await this.write(batch, stop)
-      return { accepted: notifications.length }
+      this.sizer.recordSuccess({ count, elapsedMs: performance.now() - startedAt })
+      return { accepted: count }
     } catch (error) {
       // A partial message may have been sent, so the connection cannot be reused.
       this.socket?.destroy()
       if (isProgrammingError(error)) throw error
       const endpoint = `syslog server ${this.target.host} port ${this.target.port}`
       if (signal.aborted) return { accepted: 0, problem: `sending to ${endpoint} was canceled` }
+      this.sizer.recordFailure({ count, elapsedMs: performance.now() - startedAt })
       if (timeout.aborted) {
         return { accepted: 0, problem: `sending to ${endpoint} timed out after ${this.timeoutMs / 1000} s` }
       }

@@ -230,6 +230,18 @@ describe('remote syslog channel', () => {
     expect(receivedIds(collector.received)).toEqual(eventIds(0, 1, 2))
   })
 
+  it('sends less at a time after a timeout', async () => {
+    const collector = await tcp(0, (socket, n) => {
+      if (n === 1) socket.pause()
+      return n === 1
+    })
+    const channel = sendTo('tcp', collector.port, 2200)
+    const large = notifications(500, { message: 'x'.repeat(50_000) })
+    expect(await channel.send(large, neverAborted)).toMatchObject({ accepted: 0 })
+    expect(await channel.send(large, neverAborted)).toEqual({ accepted: 1 })
+    expect((await channel.send(large.slice(1), neverAborted)).accepted).toBeGreaterThan(1)
+  })
+
   it('abandons a stalled server on timeout or shutdown', async () => {
     const collector = await tcp(0, (socket) => {
       socket.pause()

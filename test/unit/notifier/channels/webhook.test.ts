@@ -202,6 +202,12 @@ describe('webhook channel', () => {
     })
   })
 
+  it('continues with smaller requests if a batch times out', async () => {
+    const server = await listening(({ body }) => JSON.parse(body).events.length === 200)
+    const channel = webhookTo(server.url('/'), 2200)
+    expect(await channel.send(notifications(200), neverAborted)).toEqual({ accepted: 1 })
+  })
+
   it('cancels a hung request on shutdown', async () => {
     const server = await listening(() => true)
     const stop = new AbortController()
