@@ -19,6 +19,7 @@ import { AlertsDuty } from '../notifier/duties/alerts-duty.ts'
 import { DutyRoster } from '../notifier/duties/roster.ts'
 import { NetqdWatch } from '../notifier/netqd-watch.ts'
 import { PeerWriteProbe } from '../notifier/peer-writes.ts'
+import { StallWatch } from '../notifier/stall-watch.ts'
 import { NotifierStateFile } from '../notifier/state-file.ts'
 import {
   type AgentStatusGetter,
@@ -42,8 +43,9 @@ import {
 import {
   findWriteProblem,
   getWriteOutageReason,
+  mayWriteLocally,
   readWriteRefusal,
-  seesOtherMaster,
+  trustsOtherMaster,
 } from '../notifier/write-state.ts'
 import { STEP_MS } from '../protocol/alerts/timing.ts'
 import { clusterViewSchema } from '../protocol/cluster/cluster-view-schema.ts'
@@ -63,6 +65,8 @@ import type { LocalStoreReader } from '../store/read/reader.ts'
 const POLL_INTERVAL_MS = { watchful: 2000, resting: 5000 }
 /** With the longer interval, a cts-auth that hangs in an outage still lets the alarm go out within 30 s. */
 const VIEW_TIMEOUT_MS = 4000
+/** A notifier that stalls in every poll must still raise the alarm. */
+const MAX_DISCARDED_POLLS = 3
 /** A duty that keeps changing hands is read this often. */
 const DUTY_BATCH_MS = 200
 /** The longest that a slow disk may delay a notification. */
@@ -126,6 +130,8 @@ export class Notifier {
   private hasSeenWrites = false
   /** False if the latest write problem was reported by a master that this server reaches. */
   private mayBeCutOff = true
+  /** The consecutive polls that found a write problem while this process stalled. */
+  private stalledPolls = 0
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
@@ -149,7 +155,7 @@ export class Notifier {
     this.savedSettings = new NotifierStateFile(deps.paths.notifierSettings, deps.log)
     this.savedAlarm = new NotifierStateFile(deps.paths.notifierAlarm, deps.log)
     this.peerProbe = new PeerWriteProbe({
-      path: deps.paths.notifierPeers,
+      paths: deps.paths,
       log: deps.log,
       localAddress: deps.localAddress,
       readSecrets: () => requireServiceSecrets(deps.paths),
@@ -264,6 +270,7 @@ export class Notifier {
 
   /** @returns true if nothing is about to change */
   private async observe(): Promise<boolean> {
+    using stalls = new StallWatch()
     if (!this.checks.hasJustAnswered() || this.netqd.problem !== undefined) this.netqd.ask()
     const options = { schema: clusterViewSchema }
     const request = { acceptsResting: true }
@@ -288,7 +295,7 @@ export class Notifier {
       if (local) await this.applyStoredSettings(local, readAgents)
     } finally {
       if (!this.hasReceivers) await this.applySavedSettings()
-      await this.checkWriteOutage(seen ?? undefined, local ?? undefined)
+      await this.checkWriteOutage(seen ?? undefined, local ?? undefined, stalls)
     }
     const view = await viewCall
     const { reader, health, master } = await localRead
@@ -374,6 +381,7 @@ export class Notifier {
   private async checkWriteOutage(
     view: ClusterView | undefined,
     local: LocalState | undefined,
+    stalls: StallWatch,
   ): Promise<void> {
     const heartbeatMs = local?.health.markerTime || this.lastHeartbeatMs
     const hasNewHeartbeat = this.lastHeartbeatMs !== 0 && heartbeatMs !== this.lastHeartbeatMs
@@ -384,9 +392,12 @@ export class Notifier {
         : undefined
     const found = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
     // The fault may be this server's alone: it is cut off, or its cts-auth or its Redis is down.
-    if (found) this.mayBeCutOff = !seesOtherMaster(view)
-    const isRefuted = found && this.mayBeCutOff && (await this.peerProbe.findWrites())
+    if (found) this.mayBeCutOff = !trustsOtherMaster(view)
+    const isRefuted = found && this.mayBeCutOff && (await this.peerProbe.findWrites(mayWriteLocally(view)))
     const problem = isRefuted ? undefined : found
+    // A stall makes requests time out whose responses have arrived, and outdates those that were read.
+    this.stalledPolls = problem && stalls.hasStalled() ? this.stalledPolls + 1 : 0
+    if (this.stalledPolls > 0 && this.stalledPolls <= MAX_DISCARDED_POLLS) return
     this.hasSeenWrites ||= problem === undefined
     const isCertain = problem?.isCertain === true && this.hasSeenWrites
     this.updateAlarm(problem?.reason, isCertain)
@@ -399,8 +410,8 @@ export class Notifier {
   private async refuteAlarm(event: Event): Promise<boolean> {
     const since = parseOutageStart(event)
     if (since === undefined || !this.mayBeCutOff) return false
-    const writes = await this.peerProbe.findWritesNow()
-    if (!writes || !isFalseAlarm(since, writes.writableSince)) return false
+    const { writableSince } = (await this.peerProbe.findWritesNow()) ?? {}
+    if (writableSince === undefined || !isFalseAlarm(since, writableSince)) return false
     this.deps.log.info('dropping the write outage alarm: the other servers kept writing')
     this.alarm.suspend(true)
     return true

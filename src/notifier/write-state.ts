@@ -1,3 +1,4 @@
+import { errorMessage } from '../base/platform/log.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import {
   isRedisUnresponsive,
@@ -48,9 +49,21 @@ export function findWriteProblem(
   return { reason, isCertain: false }
 }
 
+/**
+ * These statuses also result from a cts-auth that is stuck or starved beside a working Redis: it writes no
+ * heartbeats, or times out. Only that Redis can tell.
+ */
+const isInconclusive = ({ code }: ServerStatus) => code === 'no-writes' || code === 'redis-silent'
+
 /** True if the view has another server as the master, whose status then decides whether writes succeed. */
-export const seesOtherMaster = (view: ClusterView | undefined): boolean =>
-  view !== undefined && listLiveMasters(view).some(({ server }) => server !== view.self)
+export const trustsOtherMaster = (view: ClusterView | undefined): boolean =>
+  view !== undefined &&
+  listLiveMasters(view).some(({ server, status }) => server !== view.self && !isInconclusive(status))
+
+/** True if the view leaves open whether this server's Redis accepts the cluster's writes. */
+export const mayWriteLocally = (view: ClusterView | undefined): boolean =>
+  view === undefined ||
+  view.servers.some(({ server, status }) => server === view.self && isInconclusive(status))
 
 function listLiveMasters({ servers, formed, self }: ClusterView): ClusterView['servers'] {
   // Before the cluster is formed, or with HA off, agents write to this server. A reinstalled member is the
@@ -75,7 +88,7 @@ export function getWriteOutageReason(view: ClusterView): string | undefined {
   return `the cluster has no master, or the master is not responding${damage}${denial}`
 }
 
-/** Returns why the local master refuses writes, if it does. */
+/** Returns why a master refuses writes, if it does. */
 export async function readWriteRefusal({ redis, keys }: StoreHandle): Promise<string | undefined> {
   const [reply, servers] = await Promise.all([
     redis.info('replication', 'persistence', 'memory'),
@@ -87,5 +100,10 @@ export async function readWriteRefusal({ redis, keys }: StoreHandle): Promise<st
     (info.text('aof_last_write_status') === 'err' && 'no-writes-disk') ||
     (servers?.includes(' ') && !hasReplica && 'no-writes-replica') ||
     (info.isMemoryFull() && 'no-writes-memory')
-  return code ? serverStatuses.format(serverStatuses.create(code)) : undefined
+  if (code) return serverStatuses.format(serverStatuses.create(code))
+  // Without arguments this changes nothing, but Redis refuses or suspends it like any write.
+  return redis.call('FCALL', 'netq_observe', 0).then(
+    () => undefined,
+    (error: unknown) => `a test write failed: ${errorMessage(error)}`,
+  )
 }

@@ -15,11 +15,15 @@ import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 const SELF = '127.0.0.1'
+const WITHOUT_REPLICAS = { servers: '10.0.0.5 10.0.0.6 10.0.0.7' }
 const log = createLog('test', 'error')
 let peer: Awaited<ReturnType<typeof startStore>>
 
 const setClusterFields = (fields: object) =>
   peer.admin.hset(buildStoreKeys(peer.secrets.prefix).cluster, fields)
+
+const createProbe = (notifierPeers: string, secrets = peer.secrets) =>
+  new PeerWriteProbe({ paths: { ...peer.paths, notifierPeers }, log, readSecrets: () => secrets })
 
 /** Saves the members, as a previous run of the notifier did. */
 async function saveMembers(
@@ -27,7 +31,7 @@ async function saveMembers(
   pin = loadOrCreateTlsIdentity(peer.paths).fingerprint,
   formed = true,
 ) {
-  const probe = new PeerWriteProbe({ path, log, readSecrets: () => peer.secrets })
+  const probe = createProbe(path)
   const status = { code: 'ok', facts: {} } as const
   const servers = [SELF, peer.address].map((server) => ({ server, role: 'replica', status }))
   probe.updateMembers({ self: SELF, formed, servers }, { pins: { [peer.address]: pin } })
@@ -47,26 +51,55 @@ interface Scenario {
   readonly secrets?: ServiceSecrets
 }
 
-test.each<[string, Scenario, boolean]>([
-  ['a master that writes', {}, true],
-  ['a master without a recent heartbeat', { fields: { 'marker-time': 1 } }, false],
-  ['a master without replicas', { fields: { servers: '10.0.0.5 10.0.0.6 10.0.0.7' } }, false],
-  ['a server with another certificate', { pin: 'AB' }, false],
-  ['a reinstalled server', { secrets: deriveSecrets('cd'.repeat(32)) }, false],
-  ['a server that it has not joined', { formed: false }, false],
-])('a restarted notifier asks %s', async (name, { fields, pin, formed, secrets }, isConfirmed) => {
+test.each<[string, Scenario, object | undefined]>([
+  ['a master that writes', {}, { writableSince: 7 }],
+  ['a master whose cts-auth writes no heartbeats', { fields: { 'marker-time': 1 } }, {}],
+  ['a master without replicas', { fields: WITHOUT_REPLICAS }, undefined],
+  ['a server with another certificate', { pin: 'AB' }, undefined],
+  ['a reinstalled server', { secrets: deriveSecrets('cd'.repeat(32)) }, undefined],
+  ['a server that it has not joined', { formed: false }, undefined],
+])('a restarted notifier asks %s', async (name, { fields, pin, formed, secrets }, expected) => {
   const path = join(peer.paths.root, `${name}.json`)
   await saveMembers(path, pin, formed)
   if (fields) await setClusterFields(fields)
-  const probe = new PeerWriteProbe({ path, log, readSecrets: () => secrets ?? peer.secrets })
-  expect(await probe.findWritesNow()).toEqual(isConfirmed ? { writableSince: 7 } : undefined)
+  expect(await createProbe(path, secrets).findWritesNow()).toEqual(expected)
 })
 
-test.each([
-  ['drops its alarm if the others kept writing', 0, []],
-  ['still reports an outage that has ended', 20_000, [/^writes-\d+$/, /^writes-\d+-end$/]],
-])('a server that reaches neither the others nor the receiver %s', async (_, outageMs, ids) => {
-  const paths = resolvePaths(join(peer.paths.root, `cut-off-${outageMs}`))
+test('asks its own Redis only if told to', async () => {
+  const probe = createProbe(join(peer.paths.root, 'standalone.json'))
+  expect(await probe.findWrites()).toBeUndefined()
+  await expect.poll(() => probe.findWrites(true)).toBeDefined()
+})
+
+test('a master that suspends writes confirms none', async () => {
+  const path = join(peer.paths.root, 'paused.json')
+  await saveMembers(path)
+  await peer.admin.call('CLIENT', 'PAUSE', 60_000, 'WRITE')
+  onTestFinished(async () => void (await peer.admin.call('CLIENT', 'UNPAUSE')))
+  expect(await createProbe(path).findWritesNow()).toBeUndefined()
+})
+
+test('a slow master confirms its writes to the next call, and only to that one', async () => {
+  const path = join(peer.paths.root, 'slow.json')
+  await saveMembers(path)
+  const probe = createProbe(path)
+  const pause = () => peer.admin.call('CLIENT', 'PAUSE', 60_000, 'WRITE')
+  const resume = async () => void (await peer.admin.call('CLIENT', 'UNPAUSE'))
+  const listWaiting = async () => String(await peer.admin.call('CLIENT', 'LIST')).match(/user=\S*notifier/g)
+  onTestFinished(resume)
+  await pause()
+  expect(await probe.findWrites()).toBeUndefined()
+  await until('the test write waits', async () => /blocked_clients:1/.test(await peer.admin.info('clients')))
+  await resume()
+  await until('the response has been read', async () => (await listWaiting()) === null)
+  await pause()
+  expect(await probe.findWrites()).toBeDefined()
+  expect(await probe.findWrites()).toBeUndefined()
+})
+
+/** Creates a notifier whose own cts-auth and Redis are down, with a receiver. */
+async function createNotifier(name: string) {
+  const paths = resolvePaths(join(peer.paths.root, name))
   const receiver = new WebhookReceiver()
   await receiver.start()
   const channel = { name: 'pager', type: 'webhook', url: receiver.url, secret: SECRET }
@@ -74,40 +107,69 @@ test.each([
   replaceFile(paths.notifierSettings, JSON.stringify({ version: 1, text }))
   writeServiceSecrets(paths, peer.secrets)
   await saveMembers(paths.notifierPeers)
-  await setClusterFields({ 'marker-time': 1 })
-  let polls = 0
-  let attempts = 0
+  const progress = { polls: 0 }
   const notifier = new Notifier({
     paths,
     log,
     getAgentStatus: evaluateLiveness,
     listUnreadableTables,
     logLevel() {},
-    onPollEnd: () => polls++,
+    onPollEnd: () => progress.polls++,
   })
   onTestFinished(async () => {
     vi.useRealTimers()
     await notifier.stop()
     await receiver.stop()
   })
+  return { notifier, receiver, progress }
+}
+
+test('a poll in which the notifier stalls raises no alarm, and the next one does', async () => {
+  const { notifier, receiver, progress } = await createNotifier('stalled')
+  await setClusterFields(WITHOUT_REPLICAS)
+  notifier.start()
+  await until('the notifier has polled', () => progress.polls > 0)
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 20_000, shouldAdvanceTime: true })
+  const stalledPoll = Promise.withResolvers<number>()
+  vi.spyOn(PeerWriteProbe.prototype, 'findWrites').mockImplementationOnce(async () => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100)
+    stalledPoll.resolve(progress.polls + 1)
+    return undefined
+  })
+  const pollsAtStall = await stalledPoll.promise
+  await until('the alarm arrives', () => receiver.events.length > 0)
+  expect(progress.polls).toBeGreaterThan(pollsAtStall)
+})
+
+test.each([
+  ['drops its alarm if the others kept writing', 0, []],
+  ['still reports an outage that has ended', 20_000, [/^writes-\d+$/, /^writes-\d+-end$/]],
+])('a server that reaches neither the others nor the receiver %s', async (_, outageMs, ids) => {
+  const { notifier, receiver, progress } = await createNotifier(`cut-off-${outageMs}`)
+  await setClusterFields(WITHOUT_REPLICAS)
+  let attempts = 0
   receiver.answer = () => {
     attempts++
     return 503
   }
   const cutOffTime = Date.now()
   notifier.start()
-  await until('the notifier has polled', () => polls > 0)
+  await until('the notifier has polled', () => progress.polls > 0)
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 20_000, shouldAdvanceTime: true })
   await until('the alarm is queued', () => attempts > 0)
 
   const writeHeartbeat = () =>
-    setClusterFields({ 'marker-time': vi.getRealSystemTime(), 'writable-since': cutOffTime + outageMs })
+    setClusterFields({
+      'marker-time': vi.getRealSystemTime(),
+      'writable-since': cutOffTime + outageMs,
+      servers: '',
+    })
   await writeHeartbeat()
   receiver.answer = () => 200
-  const lastPoll = polls + 2
+  const lastPoll = progress.polls + 2
   await until('the queue is empty', async () => {
     await writeHeartbeat()
-    return polls >= lastPoll && receiver.events.length >= ids.length
+    return progress.polls >= lastPoll && receiver.events.length >= ids.length
   })
   expect(receiver.events.map(({ id }) => id)).toEqual(ids.map((id) => expect.stringMatching(id)))
 })

@@ -6,7 +6,12 @@ import {
   StatusChangeObserver,
 } from '../../../src/notifier/status-change-observer.ts'
 import { WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
-import { findWriteProblem, getWriteOutageReason } from '../../../src/notifier/write-state.ts'
+import {
+  findWriteProblem,
+  getWriteOutageReason,
+  mayWriteLocally,
+  trustsOtherMaster,
+} from '../../../src/notifier/write-state.ts'
 import { FPING_TOO_OLD } from '../../../src/protocol/agent/missing-tools.ts'
 import type { ClusterView } from '../../../src/protocol/cluster/local-api.ts'
 import { changeToEvent } from '../../../src/protocol/events/events.ts'
@@ -277,6 +282,16 @@ describe('write outage alarm', () => {
     ['a server without cts-auth and Redis', undefined, undefined, false],
   ])('evaluates the writes as %s', (_, seen, local, isCertain) => {
     expect(findWriteProblem(seen, local)?.isCertain).toBe(isCertain)
+  })
+
+  test.each([
+    ['no writes', true],
+    ['no writes: memory full', false],
+    ['not configured', false],
+  ])('asks the Redis of a master with the status %s: %s', (status, isAsked) => {
+    const seen = view(server('10.0.0.5', 'master', status))
+    expect(mayWriteLocally({ ...seen, self: '10.0.0.5' })).toBe(isAsked)
+    expect(trustsOtherMaster({ ...seen, self: '10.0.0.6' })).toBe(status === 'no writes: memory full')
   })
 
   test('waits longer on doubtful evidence, and no longer for a clock that is set back', () => {
