@@ -1,15 +1,15 @@
-import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { resolveName } from '../../base/platform/net/resolver.ts'
 
 /** How long a lookup is waited for, from its start. A later call uses a late result. */
 const LOOKUP_WAIT_MS = 500
 const LOOKUP_LIFETIME_MS = 10_000
-/** Names come from the network. A cluster has three, and each pending lookup occupies a thread. */
+/** Names come from the network. A cluster has three, and each pending lookup occupies a process. */
 const MAX_NAMES = 8
 
 interface NameLookup {
-  /** The result of the last successful lookup. It outlasts a DNS outage. */
+  /** The result of the last successful lookup, IPv4 first. It outlasts a DNS outage. */
   addresses: readonly string[]
   ready: Promise<unknown>
   /** Infinite while the lookup is pending. */
@@ -45,11 +45,10 @@ export class ServerNameResolver {
       for (const [name, { expiresAt }] of this.lookups) if (now >= expiresAt) this.lookups.delete(name)
       return undefined
     }
-    const done = dns.promises
-      .lookup(host, { all: true, order: 'ipv4first' })
+    const done = resolveName(host)
       .catch(() => [])
       .then((found) => {
-        if (found.length > 0) lookup.addresses = found.map(({ address }) => address)
+        if (found.length > 0) lookup.addresses = found.toSorted((a, b) => isIP(a) - isIP(b))
         lookup.expiresAt = performance.now() + LOOKUP_LIFETIME_MS
       })
     const lookup: NameLookup = {

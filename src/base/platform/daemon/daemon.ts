@@ -1,4 +1,5 @@
 import { describeError, describeUnexpectedError, type Logger } from '../log.ts'
+import { installResolver } from '../net/resolver.ts'
 import { readServerAddresses, type ServerAddresses } from '../net/server-addresses.ts'
 import { type InstallPaths, resolvePaths } from '../paths.ts'
 import type { LoopOptions, LoopStep } from './background-loop.ts'
@@ -55,6 +56,7 @@ export function runDaemon(log: Logger, create: (deps: DaemonDeps) => Pick<Daemon
     log.error(`cannot start: ${describeError(error)}`)
     process.exit(1)
   }
+  installResolver()
   const daemon = create({ paths, ...addresses, log, systemd, shutdownHooks: new ShutdownHooks() })
   // In a container, standard error is a file on the volume. A full disk must not end the daemon.
   process.stderr.on('error', () => {})

@@ -1,5 +1,5 @@
-import { lookup } from 'node:dns/promises'
 import { isIP, isIPv6, SocketAddress } from 'node:net'
+import { resolveToOneAddress } from '../../../base/platform/net/resolver.ts'
 import { DeviceUnreachableError } from '../../../collect/driver.ts'
 
 const LOOKUP_TIMEOUT_MS = 5000
@@ -15,7 +15,6 @@ export function toCanonicalAddress(address: string): string {
 export class AddressResolver {
   private readonly name: string
   private address: string | undefined
-  private pending: Promise<string> | undefined
   private refreshAt = 0
 
   constructor(name: string) {
@@ -42,17 +41,9 @@ export class AddressResolver {
     return promise.finally(() => limit.removeEventListener('abort', onAbort))
   }
 
-  /** A lookup cannot be canceled and occupies a thread, so there is at most one. */
-  private lookUp(): Promise<string> {
+  private async lookUp(): Promise<string> {
     this.refreshAt = performance.now() + REFRESH_INTERVAL_MS
-    this.pending ??= lookup(this.name, { order: 'ipv4first' })
-      .then(({ address }) => {
-        this.address = toCanonicalAddress(address)
-        return this.address
-      })
-      .finally(() => {
-        this.pending = undefined
-      })
-    return this.pending
+    this.address = toCanonicalAddress(await resolveToOneAddress(this.name))
+    return this.address
   }
 }

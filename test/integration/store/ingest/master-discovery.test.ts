@@ -1,6 +1,6 @@
-import dns from 'node:dns'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { dialLabServer } from '../../../../lab/cluster/store-client.ts'
+import { LookupProcesses } from '../../../../src/base/platform/net/lookup-processes.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
 import { ServerConnectionPool } from '../../../../src/store/ingest/server-connections.ts'
@@ -95,7 +95,7 @@ test('reports invalid Redis and Sentinel replies', async () => {
 })
 
 test('reports a hostname that does not resolve, never dials it, and lets the roles decide', async () => {
-  const lookup = vi.spyOn(dns.promises, 'lookup').mockRejectedValue(new Error('ENOTFOUND'))
+  const lookup = vi.spyOn(LookupProcesses.prototype, 'lookUp').mockResolvedValue([])
   onTestFinished(() => lookup.mockRestore())
   const [a, b, c] = freshAddresses()
   for (const server of [a, b, c])
