@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { createConnection } from 'node:net'
 import { domainToASCII } from 'node:url'
+import type { SMTPTransportGetSocketCallback } from 'nodemailer/lib/smtp-transport'
 import { isProgrammingError } from '../../base/platform/log.ts'
+import { waitForConnection } from '../../base/platform/net/tls-connect.ts'
 import { trustSystemCas } from '../../base/platform/net/trusted-cas.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
@@ -105,6 +108,13 @@ async function connect(settings: EmailSettings, { server: hostname, timeoutMs }:
     maxRequeues: 0,
     host: server,
     port,
+    // nodemailer's own resolver asks the name servers first, even for a name in /etc/hosts.
+    getSocket(_options: unknown, done: SMTPTransportGetSocketCallback) {
+      waitForConnection(createConnection({ host: server, port }), timeoutMs).then(
+        (connection) => done(null, { connection }),
+        (error: Error) => done(error),
+      )
+    },
     secure: security === 'tls',
     requireTLS: security === 'starttls',
     ignoreTLS: security === 'none',

@@ -1,7 +1,9 @@
-import { createSocket, type Socket as UdpSocket } from 'node:dgram'
+import { createSocket, type SocketType, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
+import { untilAborted } from '../../base/platform/daemon/background-loop.ts'
 import { isProgrammingError } from '../../base/platform/log.ts'
+import { resolveToOneAddress } from '../../base/platform/net/resolver.ts'
 import type { SyslogServer } from '../../settings/notifier/syslog-server.ts'
 import type { Channel, Notification, SendResult } from '../channel.ts'
 import { BatchSizer } from './batch-sizer.ts'
@@ -15,7 +17,7 @@ const MAX_DATAGRAM_BYTES = 2048
 export class UdpSyslogChannel<Item> {
   private readonly target: Pick<SyslogServer, 'host' | 'port'>
   private readonly encode: (item: Item) => Buffer
-  private socket: UdpSocket | undefined
+  private readonly sockets = new Map<SocketType, UdpSocket>()
   constructor(target: Pick<SyslogServer, 'host' | 'port'>, encode: (item: Item) => Buffer) {
     this.target = target
     this.encode = encode
@@ -23,37 +25,39 @@ export class UdpSyslogChannel<Item> {
 
   async send(items: readonly Item[], signal: AbortSignal): Promise<SendResult> {
     let accepted = 0
-    for (const item of items) {
-      if (signal.aborted) return { accepted, problem: 'sending to the syslog server was canceled' }
-      try {
-        await this.sendOne(truncateDatagram(this.encode(item)))
-      } catch (error) {
-        if (isProgrammingError(error)) throw error
-        const { code } = error as NodeJS.ErrnoException
-        return { accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
+    try {
+      const address = await untilAborted(resolveToOneAddress(this.target.host), signal)
+      for (const item of items) {
+        if (!address || signal.aborted)
+          return { accepted, problem: 'sending to the syslog server was canceled' }
+        await this.sendOne(truncateDatagram(this.encode(item)), address)
+        accepted++
       }
-      accepted++
+    } catch (error) {
+      if (isProgrammingError(error)) throw error
+      const { code } = error as NodeJS.ErrnoException
+      return { accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
     }
     return { accepted }
   }
 
   async close(): Promise<void> {
-    const { socket } = this
-    this.socket = undefined
-    if (socket) await new Promise<void>((resolve) => socket.close(resolve))
+    const sockets = [...this.sockets.values()]
+    this.sockets.clear()
+    for (const socket of sockets) await new Promise<void>((resolve) => socket.close(resolve))
   }
 
-  private sendOne(message: Buffer): Promise<void> {
-    this.socket ??= this.open()
-    const { socket } = this
-    const { host, port } = this.target
+  private sendOne(message: Buffer, address: string): Promise<void> {
+    const type = isIP(address) === 6 ? 'udp6' : 'udp4'
+    const socket = this.sockets.get(type) ?? this.open(type)
     return new Promise((resolve, reject) => {
-      socket.send(message, port, host, (error) => (error ? reject(error) : resolve()))
+      socket.send(message, this.target.port, address, (error) => (error ? reject(error) : resolve()))
     })
   }
 
-  private open(): UdpSocket {
-    const socket = createSocket(isIP(this.target.host) === 6 ? 'udp6' : 'udp4')
+  private open(type: SocketType): UdpSocket {
+    const socket = createSocket(type)
+    this.sockets.set(type, socket)
     // Each `send` gets its own errors. Without a listener, a late error would crash the process.
     socket.on('error', () => {})
     return socket.unref()

@@ -78,6 +78,10 @@ export function getPeerIssuerFingerprint(socket: Socket, subject: string): strin
   }
 }
 
+/** Waits for a socket that has begun to connect. Destroys it if that takes too long. */
+export const waitForConnection = (socket: Socket, timeoutMs: number): Promise<Socket> =>
+  waitForEvent(socket, 'connect', performance.now() + timeoutMs, timeoutMs)
+
 /** Destroys the socket if the event has not fired by `deadline`. `timeoutMs` is only for the message. */
 function waitForEvent<S extends Socket>(
   socket: S,
