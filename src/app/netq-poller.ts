@@ -69,7 +69,7 @@ export class PollerDaemon extends Daemon<StandbyDaemonDeps> {
       },
       { triggers: [store.watch((keys) => [keys.roles])] },
     )
-    startLoop(deps, 'traps', () => traps.step(), { triggers: [traps.changed] })
+    startLoop(deps, 'traps', (signal) => traps.step(signal), { triggers: [traps.changed] })
     const server = createRequestServer(drivers, log)
     await standby.listen(server, () => listenOnGroupSocket(server, paths.pollerSocket, undefined))
     shutdownHooks.add('Unix socket', () => {

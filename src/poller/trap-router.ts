@@ -1,7 +1,7 @@
-import { lookup } from 'node:dns/promises'
-import { isIP } from 'node:net'
+import { untilAborted } from '../base/platform/daemon/background-loop.ts'
 import { ChangeSignal } from '../base/platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../base/platform/log.ts'
+import { resolveName } from '../base/platform/net/resolver.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../base/platform/net/server-addresses.ts'
 import { normalizeServerAddress } from '../base/text/net/ip.ts'
 import { TRAP_PORT } from '../protocol/poller/poll-status.ts'
@@ -11,6 +11,8 @@ import { TrapReceiver } from './snmp/trap-receiver.ts'
 
 /** Names are resolved again, and a port that was taken is tried again, after this time. */
 const REFRESH_INTERVAL_MS = 5 * 60_000
+/** While lookups are pending, the addresses found so far take effect this often. */
+const UPDATE_INTERVAL_MS = 1000
 
 type Sender = AssignedDevice & { readonly login: SnmpLogin }
 
@@ -24,6 +26,7 @@ export class TrapRouter {
   private readonly log: Logger
   private readonly trigger: (name: string) => void
   private receiver: TrapReceiver | undefined
+  private readonly addressesByHost = new Map<string, readonly string[]>()
   private devicesByAddress: ReadonlyMap<string, readonly AssignedDevice[]> = new Map()
   private applied = { version: '', at: 0 }
 
@@ -41,13 +44,13 @@ export class TrapRouter {
   }
 
   /** Returns the delay until the next step, in milliseconds. */
-  async step(): Promise<number> {
+  async step(signal: AbortSignal): Promise<number> {
     const { senders, version } = this
     const untilRefreshMs = this.applied.at + REFRESH_INTERVAL_MS - performance.now()
     if (version === this.applied.version && untilRefreshMs > 0) return untilRefreshMs
     this.applied = { version, at: performance.now() }
     if (senders.length === 0) this.close()
-    else await this.accept(senders)
+    else await this.accept(senders, signal)
     return REFRESH_INTERVAL_MS
   }
 
@@ -56,19 +59,35 @@ export class TrapRouter {
     this.receiver = undefined
   }
 
-  private async accept(senders: readonly Sender[]): Promise<void> {
-    const byAddress = new Map<string, Sender[]>()
-    // One at a time, which leaves the resolver's threads to the polls.
-    for (const device of senders)
-      for (const address of await resolveAddresses(device.endpoint.address))
-        byAddress.set(address, [...(byAddress.get(address) ?? []), device])
-    this.devicesByAddress = byAddress
+  private async accept(senders: readonly Sender[], signal: AbortSignal): Promise<void> {
     if (!this.receiver)
       await listenOnServerAddress(this.addresses, (address) => this.listen(address)).catch((error: unknown) =>
         this.log.warning(
           `cannot receive traps on UDP port ${TRAP_PORT}; polls go on: ${errorMessage(error)}`,
         ),
       )
+    const hosts = new Set(senders.map(({ endpoint }) => endpoint.address))
+    for (const host of this.addressesByHost.keys()) if (!hosts.has(host)) this.addressesByHost.delete(host)
+    const resolved = Promise.all([...hosts].map((host) => this.resolve(host)))
+    // A name that hangs must not hold up the traps of the other devices.
+    for (let isComplete = false; !isComplete && !signal.aborted; ) {
+      isComplete = (await untilAborted(resolved, AbortSignal.timeout(UPDATE_INTERVAL_MS))) !== undefined
+      this.updateSenders(senders)
+    }
+  }
+
+  /** The poll reports a name that does not resolve. */
+  private async resolve(host: string): Promise<void> {
+    const addresses = await resolveName(host).catch(() => [])
+    this.addressesByHost.set(host, addresses.map(normalizeServerAddress))
+  }
+
+  private updateSenders(senders: readonly Sender[]): void {
+    const byAddress = new Map<string, Sender[]>()
+    for (const device of senders)
+      for (const address of this.addressesByHost.get(device.endpoint.address) ?? [])
+        byAddress.set(address, [...(byAddress.get(address) ?? []), device])
+    this.devicesByAddress = byAddress
     const logins = new Map<string, SnmpLogin>(
       [...byAddress].map(([address, [first]]) => [address, first!.login]),
     )
@@ -83,10 +102,4 @@ export class TrapRouter {
     await receiver.listen()
     this.receiver = receiver
   }
-}
-
-/** The poll reports a name that does not resolve. */
-async function resolveAddresses(host: string): Promise<string[]> {
-  const found = isIP(host) ? [{ address: host }] : await lookup(host, { all: true }).catch(() => [])
-  return found.map(({ address }) => normalizeServerAddress(address))
 }
