@@ -33,6 +33,7 @@ export class UrlPool {
     this.agent = isSecure
       ? new SecureAgent({ ...options, keepAlive, ca })
       : new Agent({ ...options, keepAlive: keepAlive && !proxy })
+    if (isSecure && proxy) limitTunnelSetup(this.agent, idleMs)
     this.needsSystemCas = (isSecure && ca === undefined) || proxy?.protocol === 'https:'
   }
 
@@ -45,5 +46,21 @@ export class UrlPool {
 
   close(): void {
     this.agent.destroy()
+  }
+}
+
+/**
+ * A request that gives up cannot close a tunnel that it has not been handed yet. Node's own timeout covers
+ * neither a proxy that trickles, nor the TLS handshake inside the tunnel.
+ */
+function limitTunnelSetup(agent: Agent, timeoutMs: number): void {
+  const createConnection = agent.createConnection.bind(agent)
+  agent.createConnection = (options, done) => {
+    const socket = createConnection(options, (error, tunnel) => {
+      clearTimeout(timer)
+      done?.(error, tunnel)
+    })
+    const timer = setTimeout(() => socket?.destroy(new Error('the tunnel timed out')), timeoutMs).unref()
+    return socket
   }
 }
