@@ -31,10 +31,17 @@ export function isReader(uid: number, groups: readonly number[], paths: InstallP
 }
 
 /** Returns true if the group file names the user in one of netq's groups. It needs no directory. */
-export function isListedAsReader(user: string, paths: InstallPaths): boolean {
+export const isListedAsReader = (user: string, paths: InstallPaths): boolean =>
+  isListedIn(READING_GROUPS, user, paths)
+
+/** Like `isListedAsReader`, for the admin group. */
+export const isListedAsAdministrator = (user: string, paths: InstallPaths): boolean =>
+  isListedIn([ADMIN_GROUP], user, paths)
+
+function isListedIn(groups: readonly string[], user: string, paths: InstallPaths): boolean {
   return readLines(paths.groups).some((line) => {
     const [name = '', , , members = ''] = line.split(':')
-    return READING_GROUPS.includes(name) && members.split(',').includes(user)
+    return groups.includes(name) && members.split(',').includes(user)
   })
 }
 
@@ -68,8 +75,17 @@ export function serviceUserCommandPrefix(paths: InstallPaths): string[] {
 /** Returns the argv prefix that runs a command under an account; empty without one. */
 export function buildUserPrefix(account: FileOwner | undefined): string[] {
   if (!account) return []
-  return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
+  const user = toSetprivName(account.uid, '/etc/passwd')
+  return [...buildGroupPrefix(account.gid), `--reuid=${user}`, '--no-new-privs']
 }
+
+/** Returns the argv prefix that runs a command with this group and no other. */
+export function buildGroupPrefix(gid: number): string[] {
+  return ['setpriv', `--regid=${toSetprivName(gid, '/etc/group')}`, '--clear-groups']
+}
+
+/** setpriv first looks a number up as a name, which no file has, and so would wait for a directory server. */
+const toSetprivName = (id: number, file: string): string => findAccountName(id, file) ?? String(id)
 
 /** Writes a secret that the service user can read but not change. In a checkout, only the writer can. */
 export function replaceFileForServiceGroup(paths: InstallPaths, path: string, text: string): void {
@@ -121,7 +137,11 @@ export function readUserName(uid: number, paths: InstallPaths): string {
 }
 
 export function findUserName(uid: number, paths: InstallPaths): string | undefined {
-  const line = readLines(paths.users).find((entry) => entry.split(':')[2] === String(uid))
+  return findAccountName(uid, paths.users)
+}
+
+function findAccountName(id: number, file: string): string | undefined {
+  const line = readLines(file).find((entry) => entry.split(':')[2] === String(id))
   return line?.split(':')[0]
 }
 

@@ -1,6 +1,12 @@
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildUserPrefix, readOwner, SERVICE_USER, serviceUserCommandPrefix } from '../accounts.ts'
+import {
+  buildGroupPrefix,
+  buildUserPrefix,
+  readOwner,
+  SERVICE_USER,
+  serviceUserCommandPrefix,
+} from '../accounts.ts'
 import { type FileOwner, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
@@ -64,9 +70,7 @@ export function prepareContainerLaunch(paths: InstallPaths, name: ServiceName): 
   const heartbeat = join(CONTAINER_PATHS.heartbeats, name)
   writeFileSync(heartbeat, '')
   chownSync(heartbeat, owner.uid, owner.gid)
-  const userPrefix = rootGroup
-    ? ['setpriv', `--regid=${owner.gid}`, '--clear-groups']
-    : buildUserPrefix(owner)
+  const userPrefix = rootGroup ? buildGroupPrefix(owner.gid) : buildUserPrefix(owner)
   return { userPrefix, umask, environment: { NETQ_HEARTBEAT_FILE: heartbeat } }
 }
 
