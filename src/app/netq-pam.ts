@@ -2,6 +2,7 @@ import { existsSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   isAdministrator,
+  isListedAsAdministrator,
   isListedAsReader,
   isLocalAccount,
   isOperator,
@@ -107,6 +108,8 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
 async function lookUpRole(user: string, paths: InstallPaths): Promise<UserRole | undefined> {
   const account = await lookUpUnixAccount(user)
   if (typeof account !== 'string') {
+    // The directory is asked for the groups of local accounts too. It may hang, and has no higher role.
+    if (account.uid === 0 || isListedAsAdministrator(user, paths)) return 'administrator'
     const groups = await listUnixGroups(user, account)
     if (isAdministrator(account.uid, groups, paths)) return 'administrator'
     if (isOperator(groups, paths)) return 'operator'

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
+import { isLocalAccount } from '../../base/platform/accounts.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import { CLIENT_ADDRESS_HEADER, type LoginResponse } from '../../protocol/access/login.ts'
@@ -13,6 +14,8 @@ import type { SessionManager } from './sessions.ts'
 
 /** Each login runs a process for a few seconds; PAM delays a wrong password by two. */
 const MAX_CONCURRENT_LOGINS = 4
+/** A directory account's login that takes longer is waiting for its directory. */
+const STALLED_AFTER_MS = 5000
 
 export interface LoginRoutesDeps {
   readonly paths: InstallPaths
@@ -31,21 +34,29 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
     audit.record({ ...event, user: isKnownAccount ? user : '(unknown)', address, result: 'denied', code })
   const pending = new PendingLogins((attempt) => recordFailure(attempt, 'login-abandoned'))
   server.addHook('onClose', async () => pending.close())
-  let activeLogins = 0
+  /** When each login began its current wait for PAM. */
+  const activeLogins = new Map<LoginAttempt, number>()
+
+  /** Stalled logins do not keep out a local account. Until one stalls, this reveals no account's kind. */
+  function isAtLimit(user: string): boolean {
+    const stalled = [...activeLogins].filter(
+      ([other, since]) => performance.now() - since >= STALLED_AFTER_MS && !isLocalAccount(other.user),
+    )
+    const ignored = stalled.length > 0 && isLocalAccount(user) ? stalled.length : 0
+    return activeLogins.size - ignored >= MAX_CONCURRENT_LOGINS
+  }
 
   /** Waits for PAM's verdict or its next prompt. */
   async function advance(attempt: LoginAttempt): Promise<LoginResponse> {
     const { user, address, helper } = attempt
-    activeLogins += 1
+    activeLogins.set(attempt, performance.now())
     const step = await helper
       .receive()
       .catch((error: unknown) => {
         recordFailure(attempt, 'login-error')
         throw error
       })
-      .finally(() => {
-        activeLogins -= 1
-      })
+      .finally(() => activeLogins.delete(attempt))
     const messages = step.messages.length > 0 ? { messages: step.messages } : {}
     if ('why' in step) {
       const code = step.lacksGroup ? 'login-no-role' : 'login-failed'
@@ -87,8 +98,7 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
       return { ok: false, why: 'the user name or password is missing' }
     // PAM modules such as RADIUS accept names that no Unix account could have.
     if (isSsoUser(user)) return { ok: false, why: 'this user logs in with single sign-on' }
-    if (activeLogins >= MAX_CONCURRENT_LOGINS)
-      return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
+    if (isAtLimit(user)) return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
     return advance({ user, address, helper: new PamProcess({ login: { user, password, address } }, paths) })
   })
   serveRoute(server, lookUpSessionRoute, (request) =>

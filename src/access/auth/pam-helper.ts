@@ -56,9 +56,17 @@ export class PamProcess<Response = PamLoginStep> {
   }
 }
 
+/** Each holds a process while the directory hangs, so the requests of one account share it. */
+const roleLookups = new Map<string, Promise<AccountLookupResponse>>()
+
 /** Returns the role that the account's groups currently give it, if any. */
 export async function fetchAccountRole(account: string, paths: InstallPaths): Promise<UserRole | undefined> {
-  return (await new PamProcess<AccountLookupResponse>({ account }, paths).receive()).role
+  const key = JSON.stringify([account, paths.root])
+  const lookup =
+    roleLookups.get(key) ??
+    new PamProcess<AccountLookupResponse>({ account }, paths).receive().finally(() => roleLookups.delete(key))
+  roleLookups.set(key, lookup)
+  return (await lookup).role
 }
 
 /** Returns the status of each account; `unknown` for those that were not checked in time. Never rejects. */

@@ -110,6 +110,21 @@ describe('a login', () => {
     expect(busy).toHaveLength(2)
     expect(await logIn({ user: 'root', password: PASSWORD })).toMatchObject({ answer: { ok: true } })
   })
+
+  it('of a local account is not kept out by logins that wait for their directory', async () => {
+    const release = join(root, 'release')
+    const wait = `[ "$PAM_USER" = root ] && exit\nuntil [ -e ${release} ]; do sleep 0.2; done\n`
+    writeFileSync(join(root, 'check'), `#!/bin/sh\n${wait}exit 1\n`)
+    const stalled = [1, 2, 3, 4].map((n) => logIn({ user: `directory-user${n}`, password: PASSWORD }))
+    const logInAs = async (user: string) => (await logIn({ user, password: PASSWORD })).answer
+    try {
+      await expect.poll(() => logInAs('root'), { timeout: 18_000 }).toMatchObject({ ok: true })
+      expect(await logInAs('directory-user5')).toMatchObject({ why: expect.stringContaining('too many') })
+    } finally {
+      writeFileSync(release, '')
+      await Promise.all(stalled)
+    }
+  })
 })
 
 describe('a session', () => {
