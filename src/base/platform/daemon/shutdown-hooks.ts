@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { describeError, type Logger } from '../log.ts'
 
 /** Cleanup callbacks, run in reverse order under one deadline. Failures and hangs are only logged. */
@@ -29,6 +30,21 @@ function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
 }
 
+const FILE_CALL_TIMEOUT_MS = 2000
+
+const hasFileCalls = () => process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type))
+
+/** `process.exit` waits for libuv's threads, so a call that hangs in a file system would block it for good. */
+async function exitPromptly(): Promise<void> {
+  const deadline = performance.now() + FILE_CALL_TIMEOUT_MS
+  while (hasFileCalls()) {
+    // To systemd, an end by SIGTERM is a clean one.
+    if (performance.now() > deadline) process.removeAllListeners('SIGTERM').kill(process.pid, 'SIGTERM')
+    await delay(10)
+  }
+  process.exit(0)
+}
+
 /** Runs `stop` on the first SIGTERM or SIGINT, then exits with 0. A second signal exits immediately. */
 export function onStopSignal(stop: () => Promise<void>): void {
   let stopping = false
@@ -37,7 +53,7 @@ export function onStopSignal(stop: () => Promise<void>): void {
       if (stopping) process.exit(1)
       stopping = true
       // A rejection is a bug. It ends the process with status 1 as an uncaught exception, which is logged.
-      void stop().then(() => process.exit(0))
+      void stop().then(exitPromptly)
     })
   }
 }
