@@ -1,12 +1,16 @@
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { untilAborted } from '../../base/platform/daemon/background-loop.ts'
 import { errorMessage, isProgrammingError } from '../../base/platform/log.ts'
 import type { Channel, Notification, SendResult } from '../channel.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { formatLogFileLine } from './syslog-format.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
+
+/** The write in progress, by path. One that hangs keeps a thread of libuv, so no other starts beside it. */
+const writes = new Map<string, Promise<SendResult>>()
 
 /**
  * Appends to the notifier's log file, which gets every event not routed to None. The file is reopened for
@@ -15,16 +19,32 @@ const { O_APPEND, O_CREAT, O_WRONLY } = constants
 export class LogFileChannel implements Channel {
   private readonly path: string
   private readonly server: string
+  private readonly timeoutMs: number
   /** Set if a full disk cut the last write mid-line. The next write then starts with a newline. */
   private hasPartialLine = false
 
-  constructor({ logFile, server }: ChannelContext) {
+  constructor({ logFile, server, timeoutMs }: ChannelContext) {
     this.path = logFile
     this.server = server
+    this.timeoutMs = timeoutMs
   }
 
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    if (signal.aborted) return { accepted: 0, problem: `writing to ${this.path} was canceled` }
+    const { path } = this
+    const deadline = AbortSignal.timeout(this.timeoutMs)
+    while (writes.has(path) && !deadline.aborted) await untilAborted(writes.get(path)!, deadline)
+    if (!deadline.aborted && !signal.aborted) {
+      const writing = this.write(notifications).finally(() => writes.delete(path))
+      writes.set(path, writing)
+      const result = await untilAborted(writing, deadline)
+      if (result) return result
+    }
+    return { accepted: 0, problem: `writing to ${path} ${signal.aborted ? 'was canceled' : 'timed out'}` }
+  }
+
+  async close(): Promise<void> {}
+
+  private async write(notifications: readonly Notification[]): Promise<SendResult> {
     const lines = notifications.map((notification) =>
       Buffer.from(formatLogFileLine(notification, this.server, process.pid)),
     )
@@ -47,8 +67,6 @@ export class LogFileChannel implements Channel {
       return { accepted, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
     }
   }
-
-  async close(): Promise<void> {}
 
   private async open(): Promise<FileHandle> {
     const flags = O_WRONLY | O_APPEND | O_CREAT
