@@ -32,7 +32,13 @@ import {
   parseContainerSettings,
 } from './container/settings.ts'
 import { findSilentServices } from './container/socket-probes.ts'
-import { linkHostDaemons, linkStateDirectories, prepareVolume, VOLUME_DIR } from './container/state-volume.ts'
+import {
+  linkHostDaemons,
+  linkStateDirectories,
+  prepareBackupDirectories,
+  prepareVolume,
+  VOLUME_DIR,
+} from './container/state-volume.ts'
 import { applyTmpfiles } from './container/tmpfiles.ts'
 import { requireSafeUpgrade } from './container/upgrade-guard.ts'
 
@@ -108,6 +114,10 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     const settings = parseContainerSettings(role, process.env)
     if (role === 'server') await requireSafeUpgrade(paths)
     this.prepareFiles()
+    if (role === 'server') {
+      const { ok, output } = await prepareBackupDirectories()
+      if (!ok) log.warning(`cannot prepare the backup directories: ${output}`)
+    }
     if (role === 'agent') pinServers(settings, paths, join(OWN_STATE_DIR, 'pins'))
     if (role === 'agent') await configureAgent(settings, join(OWN_STATE_DIR, 'agent-settings'))
     if (role === 'agent' && settings.apiToken) writeNodeApiToken(paths, settings.apiToken)

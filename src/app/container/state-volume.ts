@@ -1,5 +1,7 @@
 import { chmodSync, cpSync, existsSync, lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { SERVICE_USER } from '../../base/platform/accounts.ts'
+import { type ProgramResult, runProgram } from './run-command.ts'
 
 /** The mount point of the one volume that holds everything that must outlive the container. */
 export const VOLUME_DIR = '/data'
@@ -11,6 +13,9 @@ const STATE_DIRECTORIES = [
   // The manual copies backups here to restore them.
   '/srv/netq',
 ]
+/** These may be on a file server, so the entry point never touches them itself. */
+export const BACKUP_DIRECTORIES = ['/var/log/backup', '/var/backup']
+const BACKUP_DIRECTORY_TIMEOUT_MS = 5000
 const CONFIG_DIR = '/etc/netq'
 /** The packages' configuration files, which fill a new volume. */
 const DEFAULT_CONFIG_DIR = '/usr/share/netq/etc'
@@ -31,8 +36,25 @@ export function linkStateDirectories(): void {
 export function prepareVolume(): void {
   // The service user must pass through it. The directories inside have their own permissions.
   chmodSync(VOLUME_DIR, 0o755)
-  for (const path of STATE_DIRECTORIES) mkdirSync(join(VOLUME_DIR, path), { recursive: true })
+  for (const path of STATE_DIRECTORIES)
+    if (!BACKUP_DIRECTORIES.includes(path)) mkdirSync(join(VOLUME_DIR, path), { recursive: true })
   cpSync(DEFAULT_CONFIG_DIR, join(VOLUME_DIR, CONFIG_DIR), { recursive: true, force: false })
+}
+
+/** Creates the backup directories as the package's tmpfiles.conf declares them, and gives up if they hang. */
+export function prepareBackupDirectories(): Promise<ProgramResult> {
+  const directories = BACKUP_DIRECTORIES.map((path) => join(VOLUME_DIR, path))
+  return runProgram(
+    [
+      'install',
+      '--directory',
+      '--mode=0750',
+      `--owner=${SERVICE_USER}`,
+      `--group=${SERVICE_USER}`,
+      ...directories,
+    ],
+    AbortSignal.timeout(BACKUP_DIRECTORY_TIMEOUT_MS),
+  )
 }
 
 /** Where an agent container may have the host's /run. A mount of one socket would not survive its daemon. */

@@ -4,6 +4,7 @@ import { readOwner } from '../../base/platform/accounts.ts'
 import { ensureOwnedDirectory } from '../../base/platform/daemon/container.ts'
 import { listDirectory } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { BACKUP_DIRECTORIES } from './state-volume.ts'
 
 const TMPFILES_DIR = 'usr/lib/tmpfiles.d'
 
@@ -17,6 +18,7 @@ export function applyTmpfiles(paths: InstallPaths): void {
 
 function applyLine(line: string, paths: InstallPaths): void {
   const [type, name = '', modeText = '', user = '', group = '', _age, target = ''] = line.split(/\s+/)
+  if (BACKUP_DIRECTORIES.includes(name)) return
   const path = join(paths.root, name)
   const mode = Number.parseInt(modeText, 8)
   if (type === 'd' && modeText === '-') mkdirSync(path, { recursive: true })
