@@ -57,11 +57,15 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
     ...queryDaemons(context),
     capture('services.txt', () => describeServices(paths)),
     capture('versions.txt', describeVersions),
+    // Separate commands, because one that hangs in a file server prints nothing.
     capture('files.txt', () =>
-      run('ls', '-lRH', paths.redisData, paths.archive, paths.backup, paths.olderBackups),
+      joinOutputs([
+        run('ls', '-lRH', paths.redisData, paths.archive),
+        run('ls', '-lRH', paths.backup, paths.olderBackups),
+      ]),
     ),
     capture('disk.txt', () =>
-      run('df', '-h', '-i', paths.root).then(async (inodes) => (await run('df', '-h')) + inodes),
+      joinOutputs([run('df', '-h'), run('df', '-h', paths.redisData), run('df', '-h', '-i', paths.root)]),
     ),
     capture('memory.txt', () => readFileSync('/proc/meminfo', 'utf8')),
     capture('load.txt', () => run('uptime')),
@@ -191,13 +195,18 @@ async function describeVersions(): Promise<string> {
 /** Returns a command's output even if it fails. Rejects only if the command is not installed. */
 function run(command: string, ...args: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(command, args, { timeout: REQUEST_TIMEOUT_MS, maxBuffer: MAX_LOG_BYTES }, (error, out, err) => {
+    // Unlike `timeout`, a signal does not wait for the process, which a file server can keep from exiting.
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+    const child = execFile(command, args, { signal, maxBuffer: MAX_LOG_BYTES }, (error, out, err) => {
+      child.unref()
       if ((error as NodeJS.ErrnoException | null)?.code === 'ENOENT')
         reject(new Error(`${command} is not installed`))
-      else resolve(out + err)
+      else resolve(out + err + (signal.aborted ? `${[command, ...args].join(' ')} did not finish\n` : ''))
     })
   })
 }
+
+const joinOutputs = async (outputs: readonly Promise<string>[]) => (await Promise.all(outputs)).join('\n')
 
 const toJson = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`
 const relativeToRoot = (paths: InstallPaths, path: string) =>
