@@ -5,12 +5,13 @@ import { ReplacedServerSilencer } from '../access/logins/replaced-server.ts'
 import { tendServerAgents } from '../access/logins/server-agents.ts'
 import { editLogins } from '../admin/access/agent-logins.ts'
 import { openLocalStore } from '../admin/core/forward-to-master.ts'
+import { untilAborted } from '../base/platform/daemon/background-loop.ts'
 import { Daemon, startLoop } from '../base/platform/daemon/daemon.ts'
 import { FileWatcher } from '../base/platform/daemon/file-watcher.ts'
 import { VERSION } from '../base/version.ts'
 import { encryptSafetyCopies, readBackupRecipients } from '../cluster/backup/encryption.ts'
+import { BackupMonitor } from '../cluster/backup/monitor.ts'
 import { removeOrphanedTempFiles } from '../cluster/backup/temp-redis.ts'
-import { BackupMonitor } from '../cluster/backup/trigger-and-monitor.ts'
 import { collectReports, findMasterReport } from '../cluster/control/decide/cluster-facts.ts'
 import { SearchingAgentDetector } from '../cluster/health/searching-agents.ts'
 import { grantRenames } from '../cluster/hosts/renames.ts'
@@ -191,7 +192,7 @@ function startBackupLoops(
   backups: BackupMonitor,
 ): void {
   const { paths, log } = deps
-  startLoop(deps, 'backup monitor', () => backups.poll())
+  startLoop(deps, 'backup monitor', async (signal) => (await untilAborted(backups.poll(), signal)) ?? 0)
   removeOrphanedTempFiles(paths)
   startLoop(deps, 'safety copy encryption', () =>
     encryptSafetyCopies(

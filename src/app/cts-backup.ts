@@ -1,14 +1,14 @@
-import { spawnSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type BackupSettings, readNetqConfig } from '../base/config/netq-yml.ts'
 import { readServiceSecrets } from '../base/config/secrets.ts'
-import { createLog, errorMessage, isStderrJournal, type Logger } from '../base/platform/log.ts'
+import { errorMessage, type Logger } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { createBackup } from '../cluster/backup/create.ts'
 import { listBackups } from '../cluster/backup/files.ts'
+import { createBackupLog } from '../cluster/backup/log.ts'
 import { readSpareDiskBytes } from '../cluster/backup/retention.ts'
-import { consumeBackupRequest } from '../cluster/backup/trigger-and-monitor.ts'
+import { consumeBackupRequest } from '../cluster/backup/trigger.ts'
 import { backUpHistory } from '../history/backup/create.ts'
 import { encryptEarlierChains } from '../history/backup/encrypt-earlier.ts'
 import { EXIT_STATUS } from '../protocol/messages/exit-status.ts'
@@ -38,7 +38,7 @@ export async function runBackupCommand(argv: readonly string[], paths: InstallPa
     process.stderr.write('Usage: cts-backup [--due]\n')
     return EXIT_STATUS.failed
   }
-  const log = createLog('cts-backup', 'info', (line) => appendToLogFile(paths, line))
+  const log = createBackupLog(paths)
   try {
     const ifDue = argv.includes('--due') && !consumeBackupRequest(paths)
     const { backup: settings } = await readNetqConfig(paths)
@@ -123,15 +123,3 @@ const readSpareHistoryBytes = async (paths: InstallPaths): Promise<number> =>
   (await readSpareDiskBytes(paths.historyBackups)) -
   STORE_RESERVE_FACTOR * (listBackups(paths)[0]?.bytes ?? 0) -
   HISTORY_RESERVE_FRACTION * (statSync(paths.history, { throwIfNoEntry: false })?.size ?? 0)
-
-/** Under systemd, rsyslog saves standard error. A manual run has to write the log file itself. */
-function appendToLogFile({ ctsLogs, backupLog }: InstallPaths, line: string): void {
-  if (isStderrJournal()) return
-  try {
-    mkdirSync(ctsLogs, { recursive: true })
-    appendFileSync(backupLog, line, { mode: 0o640 })
-  } catch {
-    // On an installed system rsyslog owns the file. If `logger` fails too, standard error still has the line.
-    spawnSync('logger', ['--tag', 'cts-backup'], { input: line, timeout: 5000 })
-  }
-}

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { waitForCondition } from '../base/platform/daemon/background-loop.ts'
@@ -24,6 +24,7 @@ interface LabServerDeps extends DaemonDeps {
 
 /** The server of `netq watch lab`: the daemons of a standalone server, without statistics, in one process. */
 export class LabServerDaemon extends Daemon<LabServerDeps> {
+  private backup: ChildProcess | undefined
   private readonly daemons: Pick<Daemon, 'stop'>[] = []
 
   async start(): Promise<void> {
@@ -56,8 +57,9 @@ export class LabServerDaemon extends Daemon<LabServerDeps> {
   }
 
   private startBackupIfDue(): void {
-    const backup = spawn(process.execPath, [join(BUNDLE_DIR, 'cts-backup.js'), '--due'], { stdio: 'ignore' })
-    backup.on('error', (error) => this.deps.log.warning(`cannot start a backup: ${error.message}`))
+    if (this.backup && this.backup.exitCode === null && this.backup.signalCode === null) return
+    this.backup = spawn(process.execPath, [join(BUNDLE_DIR, 'cts-backup.js'), '--due'], { stdio: 'ignore' })
+    this.backup.on('error', (error) => this.deps.log.warning(`cannot start a backup: ${error.message}`))
   }
 
   private async add(name: string, create: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>) {

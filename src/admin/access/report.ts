@@ -74,6 +74,9 @@ async function findStoredWeaknesses(
     .map(({ ip }) => ip)
   if (recipients.length > 0 && withPlainHistory.length > 0)
     findings.push(create('unencrypted-history-remains', { servers: withPlainHistory }))
+  const unchecked = poll.reports.filter(({ backups }) => backups?.unreadable).map(({ ip }) => ip)
+  if (recipients.length > 0 && unchecked.length > 0)
+    findings.push(create('backups-unchecked', { servers: unchecked }))
   return [...findings, ...findAuditWeaknesses(await readAuditForwarding(deps))]
 }
 

@@ -83,6 +83,10 @@ export const securityFindings = defineCatalog({
     servers,
     (f) => `Servers that cannot be reached, and were not checked: ${f.servers.join(', ')}.`,
   ),
+  'backups-unchecked': defineMessage(
+    servers,
+    (f) => `The backups on ${f.servers.join(', ')} cannot be read, so their encryption was not checked.`,
+  ),
   'settings-unreadable': defineMessage(
     { problem: safeTextSchema },
     (f) => `The current settings cannot be checked on this server: ${f.problem}.`,
@@ -118,6 +122,7 @@ const REMEDIES: Readonly<
   'audit-forwarding-fails': ['weak', 'restore the syslog server, and verify with: netq show audit-syslog'],
   'audit-forwarded-in-clear': ['weak', FORWARD_AUDIT_COMMAND],
   'servers-unchecked': ['unknown', 'netq config ts show server'],
+  'backups-unchecked': ['unknown', 'netq check cluster'],
   'settings-unreadable': ['unknown', 'netq config ts show server config'],
 }
 

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { isListedBackup, listBackups, listPreRestoreCopies } from '../../cluster/backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../../cluster/backup/listing.ts'
+import type { BackupMonitor } from '../../cluster/backup/monitor.ts'
 import { serveRoute } from '../../http/serve-route.ts'
 import {
   backUpRoute,
@@ -13,17 +13,16 @@ import {
   showBackupsRoute,
 } from '../../protocol/cluster/backup-routes.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
-import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { isConfirmed, serveCommand } from '../core/stream-steps.ts'
 import { createBackupNow } from './backup.ts'
+import { fetchBackupInventory, findListedBackup } from './backup-inventory.ts'
 import { endDrill, restoreBackup } from './restore.ts'
 
 export interface BackupRouteDeps extends AdminCommandDeps {
   readonly paths: InstallPaths
   readonly log: Logger
-  /** Rereads the backup directories, so that `netq check cluster` sees a new backup at once. */
-  refreshBackupStatus(): Promise<unknown>
+  readonly backups: BackupMonitor
 }
 
 const RESTORE_ROUTES = [
@@ -34,19 +33,19 @@ const RESTORE_ROUTES = [
 
 /** Registers the commands that make, list and restore backups. */
 export function registerBackupRoutes(server: FastifyInstance, deps: BackupRouteDeps): void {
-  const { log, paths } = deps
-  serveCommand(
-    server,
-    log,
-    backUpRoute,
-    () => (emit) => createBackupNow(paths, emit).finally(() => deps.refreshBackupStatus()),
-  )
+  const { log, paths, backups } = deps
+  serveCommand(server, log, backUpRoute, () => async (emit) => {
+    const exitStatus = await createBackupNow(paths, backups, emit)
+    // `netq check cluster` sees the new backup at once. The monitor's own loop logs errors.
+    await backups.poll().catch(() => {})
+    return exitStatus
+  })
   serveCommand(server, log, endDrillRoute, (request) => (emit) => endDrill(deps, isConfirmed(request), emit))
   for (const { route, mode } of RESTORE_ROUTES)
-    serveCommand(server, log, route, (request) => {
+    serveCommand(server, log, route, async (request) => {
       const { file, privateKey, secretsKey } = request.input
       // This process is root, so console users may only restore listed backups, not arbitrary paths.
-      if (request.headers.authorization !== undefined && !isListedBackup(paths, file))
+      if (request.headers.authorization !== undefined && !(await findListedBackup(backups, file)))
         throw new ApiError(apiErrors.create('not-listed'))
       const restore = {
         file,
@@ -59,14 +58,7 @@ export function registerBackupRoutes(server: FastifyInstance, deps: BackupRouteD
     })
   serveRoute(server, showBackupsRoute, async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored
-    const history = findNewestHistoryBackup(paths.historyBackups)
-    const view = {
-      backups: listBackups(paths),
-      safetyCopies: listPreRestoreCopies(paths),
-      history,
-      unencryptedHistory: listUnencryptedChains(paths.historyBackups).map(({ directory }) => directory),
-      restored,
-    }
+    const view = { ...(await fetchBackupInventory(backups)), restored }
     return request.body?.json
       ? toBackupListingJson(view)
       : reply.type('text/plain').send(formatBackupListing(view, Date.now()))

@@ -1,33 +1,39 @@
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { listBackups } from '../../cluster/backup/files.ts'
-import { triggerBackup } from '../../cluster/backup/trigger-and-monitor.ts'
+import type { BackupMonitor } from '../../cluster/backup/monitor.ts'
+import { waitForHungDirectory } from '../../cluster/backup/reader.ts'
+import { triggerBackup } from '../../cluster/backup/trigger.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../protocol/messages/progress.ts'
-import { findNewestHistoryBackup, sumFileSizes } from '../../store/history-backup-layout.ts'
+import { sumFileSizes } from '../../store/history-backup-layout.ts'
 import { emitFinalSteps, ProgressReporter } from '../core/progress.ts'
+import { fetchBackupInventory } from './backup-inventory.ts'
 
 /** How often to check whether a progress reminder is due. */
 const PROGRESS_INTERVAL_MS = 1000
 
 /** Runs an on-demand backup of this server's store and history, and returns the exit status. */
-export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): Promise<number> {
-  const earlier = listBackups(paths)
+export async function createBackupNow(
+  paths: InstallPaths,
+  monitor: BackupMonitor,
+  emit: EmitProgress,
+): Promise<number> {
+  const { backups: earlier } = await fetchBackupInventory(monitor)
   const startedMs = Date.now()
   const progress = new ProgressReporter(emit)
   const buildStep = (elapsed: { seconds?: number }) => progressSteps.create('backing-up', elapsed)
   progress.reportWaiting(buildStep)
   const timer = setInterval(() => progress.remindIfQuiet(buildStep), PROGRESS_INTERVAL_MS)
-  const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
+  const succeeded = await runUnlessHung(paths).finally(() => clearInterval(timer))
+  const { backups, history } = await monitor.list()
   // A run that fails may still have encrypted earlier backups, which adds a suffix to their names. One of
   // them may also be dated in the future.
-  const newest = listBackups(paths).find(({ name }) => !earlier.some((file) => name.startsWith(file.name)))
+  const newest = backups.find(({ name }) => !earlier.some((file) => name.startsWith(file.name)))
   if (!newest)
     return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,
       progressSteps.create('no-backup', { log: paths.backupLog }),
     )
-  const history = findNewestHistoryBackup(paths.historyBackups)
   if (history && history.manifest.createdMs >= startedMs) {
     const bytes = sumFileSizes(history.manifest.files)
     emit(progressSteps.create('history-backed-up', { path: history.directory, bytes }))
@@ -37,4 +43,11 @@ export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): 
   if (succeeded) return EXIT_STATUS.success
   emit(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))
   return EXIT_STATUS.negative
+}
+
+/** cts-backup gives up too if a directory hangs, but some file systems keep it from exiting. */
+async function runUnlessHung(paths: InstallPaths): Promise<boolean> {
+  const watch = new AbortController()
+  const hanging = waitForHungDirectory(paths, watch.signal).then(() => false)
+  return Promise.race([triggerBackup(paths), hanging]).finally(() => watch.abort())
 }

@@ -2,11 +2,11 @@ import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import {
-  findHistoryBackups,
   requireHistoryKeys,
   stageHistoryRestore,
   unstageHistoryRestore,
 } from '../../cluster/backup/history-restore-staging.ts'
+import { BackupDirectoryError, BackupReader } from '../../cluster/backup/reader.ts'
 import { callRoute } from '../../http/client/call-route.ts'
 import { type HistoryStats, historyStatsSchema } from '../../protocol/history/history-stats.ts'
 import { historyStatsRoute } from '../../protocol/history/routes.ts'
@@ -17,6 +17,8 @@ import { type HistoryBackup, isHistoryImportPending } from '../../store/history-
 /** How long the command waits for the import, which then continues in the background. */
 const IMPORT_WAIT_MS = 10_000
 const IMPORT_POLL_MS = 100
+/** The search opens every file of a history backup. */
+const SEARCH_TIMEOUT_MS = 60_000
 
 /** The history steps of one `netq config ts restore`, in the order of its methods. */
 export class HistoryRestore {
@@ -33,7 +35,7 @@ export class HistoryRestore {
 
   /** Finds the history that belongs to a store backup, and reports the result. Rejects without its key. */
   async plan(backupPath: string, keyPrefix: string, identities: readonly string[]): Promise<void> {
-    const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
+    const { backups, problems } = await this.search(backupPath, keyPrefix)
     for (const problem of problems) this.emit(progressSteps.create('history-skipped', { problem }))
     if (backups.length === 0)
       this.emit(progressSteps.create('history-not-found', { path: this.paths.historyBackups }))
@@ -71,6 +73,24 @@ export class HistoryRestore {
     const isImported = ((await this.fetchHistoryStats())?.restoredUntil ?? 0) >= newest.manifest.untilMs
     this.emit(progressSteps.create(isImported ? 'history-imported' : 'history-not-imported', { server }))
     return isImported ? EXIT_STATUS.success : EXIT_STATUS.negative
+  }
+
+  /** A copy of the backups can be restored even while this server's own directory hangs. */
+  private async search(backupPath: string, keyPrefix: string) {
+    using prober = new BackupReader()
+    let skipsOwn = false
+    await prober.probe(this.paths.historyBackups).catch((error: unknown) => {
+      if (!(error instanceof BackupDirectoryError)) throw error
+      this.emit(progressSteps.create('history-unreadable', { problem: error.message }))
+      skipsOwn = true
+    })
+    using reader = new BackupReader()
+    return await reader.call(
+      dirname(backupPath),
+      'findHistoryBackups',
+      [this.paths, backupPath, keyPrefix, skipsOwn],
+      SEARCH_TIMEOUT_MS,
+    )
   }
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */

@@ -5,7 +5,8 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import { parseIdentityFile } from '../../cluster/backup/encryption.ts'
-import { resolveBackupPath } from '../../cluster/backup/files.ts'
+import type { BackupMonitor } from '../../cluster/backup/monitor.ts'
+import { BackupReader } from '../../cluster/backup/reader.ts'
 import { planRestore } from '../../cluster/backup/restore-plan.ts'
 import { reencryptBackup } from '../../cluster/backup/restore-secrets.ts'
 import {
@@ -48,6 +49,7 @@ import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { requireMigratedStore } from '../core/require-migrated-store.ts'
+import { findListedBackup } from './backup-inventory.ts'
 import { requireDrillState } from './drill.ts'
 import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
@@ -74,6 +76,7 @@ const TAKING_ACTIONS: readonly RestoreAction[] = ['adopted', 'replaced', 'merged
 
 interface RestoreDeps extends AdminCommandDeps {
   readonly paths: InstallPaths
+  readonly backups: BackupMonitor
 }
 
 /**
@@ -87,7 +90,9 @@ export async function restoreBackup(
   isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
   const { mode } = request
-  const path = resolveBackupPath(deps.paths, request.file)
+  const path = request.file.startsWith('/')
+    ? request.file
+    : await findListedBackup(deps.backups, request.file)
   if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
   const identities = request.privateKey === undefined ? [] : await parseIdentityFile(request.privateKey)
   const name = basename(path)
@@ -164,7 +169,8 @@ async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
 }
 
 async function loadBackup(tempRedis: TempRedis, path: string, identities: readonly string[]): Promise<Redis> {
-  const bytes = await tempRedis.unpack(path, identities)
+  using reader = new BackupReader()
+  const bytes = await tempRedis.unpack(path, identities, reader)
   const needed = MEMORY_PER_UNPACKED_BYTE * bytes
   const available = readAvailableMemoryBytes()
   if (available < needed) {

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { listBackups } from '../../cluster/backup/files.ts'
+import type { BackupMonitor } from '../../cluster/backup/monitor.ts'
 import {
   formatFailoverHistory,
   readMasterChanges,
@@ -32,6 +32,7 @@ export interface StatusRouteDeps extends ServerStatusDeps {
   /** The address that this server is using. Undefined until it has one. */
   readonly address: string | undefined
   readonly paths: InstallPaths
+  readonly backups: BackupMonitor
   /** Evaluates the overall health of the cluster. */
   check(): Promise<ClusterHealth>
 }
@@ -67,7 +68,7 @@ export function registerStatusRoutes(server: FastifyInstance, deps: StatusRouteD
     const enrollment = await readEnrollmentStatus(deps, Date.now()).catch(() => undefined)
     return {
       servers: desired?.order ?? [deps.self],
-      backups: listBackups(deps.paths).map(({ name }) => name),
+      backups: deps.backups.names,
       enrolmentTokens: (enrollment?.tokens ?? []).map(({ name }) => name),
       asking: (enrollment?.pending ?? []).map(({ hostname }) => hostname),
       ...(await listSettingNames(deps)),

@@ -28,7 +28,7 @@ import { readAdminGroupId } from '../../base/platform/accounts.ts'
 import { takeActivationSockets } from '../../base/platform/daemon/sd-notify.ts'
 import { loadPeerAccountReader, loadPeerCredentialsReader } from '../../base/platform/native/ffi.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../../base/platform/net/unix-listen.ts'
-import type { BackupMonitor } from '../../cluster/backup/trigger-and-monitor.ts'
+import type { BackupMonitor } from '../../cluster/backup/monitor.ts'
 import { addLostSecrets, checkClusterHealth } from '../../cluster/health/cluster-check.ts'
 import { listLocalAddresses } from '../../cluster/peers/local-address.ts'
 import type { HttpsCertificateManager } from '../../cluster/pki/https-certificate-manager.ts'
@@ -111,8 +111,7 @@ function createClusterApi(
   const { paths, log, configuredAddress } = deps
   const { self, addresses, controller, executor, local, flusher, state, peers } = control
   return createAdminApi({
-    // The monitor's own loop logs errors.
-    refreshBackupStatus: () => backups.poll().catch(() => {}),
+    backups,
     self,
     log,
     address: addresses.address,

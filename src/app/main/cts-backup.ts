@@ -1,5 +1,5 @@
 import { resolvePaths } from '../../base/platform/paths.ts'
-import { runBackupCommand } from '../cts-backup.ts'
+import { superviseBackup } from '../cts-backup-watchdog.ts'
 
 const { NETQ_ROOT = '/' } = process.env
-process.exitCode = await runBackupCommand(process.argv.slice(2), resolvePaths(NETQ_ROOT))
+process.exitCode = await superviseBackup(process.argv.slice(2), resolvePaths(NETQ_ROOT))

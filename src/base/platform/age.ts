@@ -47,10 +47,14 @@ export async function* decryptStream(
 ): AsyncGenerator<Uint8Array> {
   const decrypter = await createDecrypter(identities)
   const input = open()
+  let readError: unknown
+  input.on('error', (error) => {
+    readError = error
+  })
   try {
     yield* await decrypter.decrypt(toWebStream(input))
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall) throw error
+    if ((error as NodeJS.ErrnoException).syscall || error === readError) throw error
     // The library has no error codes.
     if (errorMessage(error).startsWith('no identity matched'))
       throw new WrongKeyError(

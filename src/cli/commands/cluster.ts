@@ -1,5 +1,6 @@
 import { selectsSeveral } from '../../base/text/net/node-selector.ts'
 import { decommissionRoute, showSecurityRoute } from '../../protocol/access/routes.ts'
+import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/cluster/backup-directory.ts'
 import { backUpRoute, showBackupsRoute } from '../../protocol/cluster/backup-routes.ts'
 import { createUnknownHealth, formatClusterHealth } from '../../protocol/cluster/health.ts'
 import {
@@ -80,6 +81,7 @@ export const clusterCommands: AdminCommandSpecs = {
   'config ts show backups': {
     summary: 'List the backups on this server, and show the last restore',
     route: showBackupsRoute,
+    timeoutMs: BACKUP_COMMAND_TIMEOUT_MS,
   },
   'config ts show security': {
     summary: 'List the weak security settings, each with its consequence and the command that fixes it',
@@ -88,6 +90,7 @@ export const clusterCommands: AdminCommandSpecs = {
   'config ts backup': {
     summary: "Create an on-demand backup of this server's data store",
     route: backUpRoute,
+    timeoutMs: BACKUP_COMMAND_TIMEOUT_MS,
   },
   ...restoreCommands,
   'config ts del server [yes]': {

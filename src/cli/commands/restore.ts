@@ -1,3 +1,4 @@
+import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/cluster/backup-directory.ts'
 import {
   endDrillRoute,
   restoreDataRoute,
@@ -29,6 +30,7 @@ const declareKeyedRestore = (route: AdminRoute, summary: string): AdminCommandSp
     'key-file': 'path of a copy of /etc/cts/key/secrets.key from the cluster that made the backup',
   },
   readsFile: true,
+  timeoutMs: BACKUP_COMMAND_TIMEOUT_MS,
   route,
   body: ({ file, 'identity-file': identity, 'key-file': key, yes }) => ({
     file,
@@ -41,6 +43,7 @@ export const restoreCommands: AdminCommandSpecs = {
   'config ts restore <file> [yes]': {
     summary: 'Replace the stored data with a backup, without stopping the cluster',
     values: { file },
+    timeoutMs: BACKUP_COMMAND_TIMEOUT_MS,
     route: restoreDataRoute,
     body: ({ file }) => ({ file }),
   },

@@ -1,12 +1,12 @@
 /** Encrypts and decrypts store backups in the age format. No message quotes a key or a file's content. */
 
-import { createReadStream, lstatSync, readSync, rmSync } from 'node:fs'
+import { createReadStream, lstatSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import type { Redis } from 'ioredis'
 import { requireSecretsKey } from '../../base/config/secrets-key.ts'
 import { createDecrypter, decryptStream, ENCRYPTED_SUFFIX, encryptToFile } from '../../base/platform/age.ts'
-import { commitTempFile, openUntrustedFile, syncDirectory, useAndClose } from '../../base/platform/files.ts'
+import { commitTempFile, openUntrustedFile, syncDirectory } from '../../base/platform/files.ts'
 import { errorMessage, type Logger } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
@@ -17,6 +17,7 @@ import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { buildKeyMember } from './embedded-key.ts'
 import { type BackupFile, listPreRestoreCopies } from './files.ts'
+import type { BackupReader } from './reader.ts'
 
 const AGE_MAGIC = 'age-encryption.org/'
 const SAFETY_COPY_POLL_INTERVAL_MS = 60_000
@@ -109,13 +110,25 @@ export async function parseIdentityFile(text: string): Promise<string[]> {
   return identities
 }
 
-/** Returns a backup's gzip data. An encrypted backup is recognized by its content, whatever its name. */
-export async function openBackup(path: string, identities: readonly string[]): Promise<Readable> {
-  const start = Buffer.alloc(AGE_MAGIC.length)
-  useAndClose(openUntrustedFile(path), (fd) => readSync(fd, start))
-  if (start.toString('latin1') !== AGE_MAGIC) return openStream(path)
+/**
+ * Returns a backup's gzip data. An encrypted backup is recognized by its content, whatever its name.
+ * @param reader needed in a daemon, unless the file is in the data directory
+ */
+export async function openBackup(
+  path: string,
+  identities: readonly string[],
+  reader?: BackupReader,
+): Promise<Readable> {
+  const open = () => (reader ? reader.open(path) : openStream(path))
+  if (!(await isEncryptedStream(open()))) return open()
   requireIdentities(path, identities)
-  return Readable.from(decryptStream(() => openStream(path), path, identities))
+  return Readable.from(decryptStream(open, path, identities))
+}
+
+/** Closes the stream. */
+async function isEncryptedStream(input: AsyncIterable<Buffer>): Promise<boolean> {
+  for await (const start of input) return start.toString('latin1', 0, AGE_MAGIC.length) === AGE_MAGIC
+  return false
 }
 
 /** @param subject names what is encrypted */

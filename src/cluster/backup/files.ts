@@ -26,7 +26,7 @@ export function formatBackupName(role: BackupServerRole, time: number): string {
   return `appendonly.aof_${role}_${day}_${clock.slice(0, 8).replaceAll(':', '')}.gz`
 }
 
-/** Lists the backups of cts-backup in both of its directories, newest first. */
+/** Lists the backups of cts-backup, newest first. This may hang, so daemons use `BackupMonitor` instead. */
 export function listBackups(paths: InstallPaths): BackupFile[] {
   return listNewestFirst([paths.backup, paths.olderBackups])
 }
@@ -40,19 +40,7 @@ export function listPreRestoreCopies(paths: InstallPaths): BackupFile[] {
   return listNewestFirst(listDirectory(paths.archive).map((name) => join(paths.archive, name)))
 }
 
-/** Resolves an absolute path, or a name listed by `show backups`. Returns undefined for an unknown name. */
-export function resolveBackupPath(paths: InstallPaths, name: string): string | undefined {
-  if (name.startsWith('/')) return name
-  return listAll(paths).find((file) => file.name === name)?.path
-}
-
-/** Returns true if `show backups` lists this name or path. */
-export const isListedBackup = (paths: InstallPaths, file: string) =>
-  listAll(paths).some(({ name, path }) => file === name || file === path)
-
-const listAll = (paths: InstallPaths) => [...listBackups(paths), ...listPreRestoreCopies(paths)]
-
-function listBackupsInDirectory(directory: string): BackupFile[] {
+export function listBackupsInDirectory(directory: string): BackupFile[] {
   return listDirectory(directory).flatMap((name) => {
     const [, role, day, hour, minute, second, suffix] = NAME_PATTERN.exec(name) ?? []
     if (role === undefined) return []
@@ -65,4 +53,7 @@ function listBackupsInDirectory(directory: string): BackupFile[] {
 }
 
 const listNewestFirst = (directories: readonly string[]): BackupFile[] =>
-  directories.flatMap(listBackupsInDirectory).sort((a, b) => b.time - a.time)
+  sortNewestFirst(directories.flatMap(listBackupsInDirectory))
+
+export const sortNewestFirst = (files: readonly BackupFile[]): BackupFile[] =>
+  files.toSorted((a, b) => b.time - a.time)

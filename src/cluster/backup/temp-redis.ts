@@ -28,6 +28,7 @@ import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { findEmbeddedKey } from './embedded-key.ts'
 import { openBackup } from './encryption.ts'
+import type { BackupReader } from './reader.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
 /** Free disk space is checked at this interval while unpacking. */
@@ -83,9 +84,10 @@ export class TempRedis {
   /**
    * Unpacks a backup. Rejects if it is not a complete gzip file of Redis data, or if disk space runs out.
    * @param identities the private keys for an encrypted backup
+   * @param reader see `openBackup`
    * @returns the uncompressed size in bytes
    */
-  async unpack(path: string, identities: readonly string[] = []): Promise<number> {
+  async unpack(path: string, identities: readonly string[] = [], reader?: BackupReader): Promise<number> {
     const { directory } = this
     let bytes = 0
     let checkedAt = -SPACE_CHECK_INTERVAL_BYTES
@@ -103,7 +105,7 @@ export class TempRedis {
     })
     try {
       await pipeline(
-        await openBackup(path, identities),
+        await openBackup(path, identities, reader),
         (chunks: AsyncIterable<Uint8Array>) => this.noteEmbeddedKey(chunks),
         createGunzip(),
         spaceGuard,

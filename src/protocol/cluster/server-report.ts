@@ -220,6 +220,8 @@ export const backupStatusSchema = z.object({
   last: optionalField(z.number()),
   /** The newest history backup. Absent if the server has no history. */
   history: optionalField(z.object({ last: optionalField(z.number()) })),
+  /** A directory that hangs, or fails with an error code. The backups' times and numbers are then absent. */
+  unreadable: optionalField(z.object({ directory: safeTextSchema, failure: optionalField(safeNameSchema) })),
   /** True if backups are made only on the master. */
   onMaster: optionalField(z.boolean()),
   /** The number of store backups and safety copies that are not encrypted. */

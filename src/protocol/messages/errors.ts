@@ -1,6 +1,7 @@
 import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import { pluralize, stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../base/text/parse/time.ts'
+import { describeDirectoryFault } from '../cluster/backup-directory.ts'
 import {
   fieldMistakesSchema,
   nameListSchema,
@@ -439,6 +440,11 @@ const retryRequired = {
 
 /** Something that the request depends on is unavailable. */
 const unavailable = {
+  'backups-unreadable': defineMessage(
+    { directory: safeTextSchema, failure: optionalField(safeNameSchema) },
+    (f) =>
+      `Cannot list the backups: ${describeDirectoryFault(f)}. Nothing was changed. Check its disk or file server.`,
+  ),
   'change-not-evaluated': defineMessage(
     { name: safeTextSchema, problem: safeTextSchema },
     (f) =>

@@ -560,6 +560,10 @@ export const progressSteps = defineCatalog({
   'history-present': fixedMessage(
     'Skipping the history backup: its source database is still present on this server.',
   ),
+  'history-unreadable': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Warning: skipping this server's own history backup: ${ensurePeriod(f.problem)}`,
+  ),
   'history-skipped': defineMessage(
     { problem: safeTextSchema },
     (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,

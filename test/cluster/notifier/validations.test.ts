@@ -1,10 +1,13 @@
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { withBuiltinValidations } from '../../../src/settings/validations/schema.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
+import { runOn } from '../../support/backups.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { hangDirectory } from '../../support/hanging-share.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
@@ -141,3 +144,53 @@ test('built-in validations have results without notifications, and each server c
   expect(await cluster.netq('ts02', 'del', 'trace', 'web')).toMatchObject({ status: 0 })
   expect(listFaults()).toEqual([])
 })
+
+test('a backup directory that hangs on every server costs the backups and one alert', async () => {
+  await cluster.form()
+  await addWebhook()
+  const { paths } = cluster.getServer('ts02')
+  const uncoverAll = cluster.servers.map((server) => hangDirectory(server.paths.olderBackups))
+  const hanging = `the backup directory ${paths.olderBackups} does not respond`
+  const scheduled = runOn(cluster.getServer('ts02'), 'cts-backup', '--due')
+  // A start reads the directory at once, which also spares the wait for the next poll.
+  for (const { services } of cluster.servers) {
+    await services.stop('cts-auth')
+    await services.start('cts-auth')
+    await cluster.waitForAgreement(cluster.servers.map(({ name }) => name))
+  }
+  const commands = ['show backups', 'backup', 'restore a.gz yes']
+  const run = (command: string) => cluster.netq('ts02', 'config', 'ts', ...command.split(' '))
+  for (const { out, err, status } of await Promise.all(commands.map(run))) {
+    expect(out + err).toContain(`${hanging}. Nothing was changed.`)
+    expect(status).not.toBe(0)
+  }
+  expect(await cluster.netq('ts02', 'add', 'api-token', 'meanwhile')).toMatchObject({ status: 0 })
+  expect(await scheduled).toMatchObject({ status: 1, err: expect.stringContaining(hanging) })
+  await until(
+    'the alert has all servers',
+    async () => {
+      const { out } = await cluster.netq('ts01', 'show', 'alerts', 'json')
+      return listFaults().length > 0 && cluster.addresses.every((address) => out.includes(`"${address}"`))
+    },
+    120_000,
+  )
+  const [page] = receiver.events.filter(({ type }) => type === 'Alert')
+  expect(page?.message).toMatch(/the backup directory \S+\/var\/backup does not respond/)
+
+  for (const uncover of uncoverAll) uncover()
+  // Until its first backup, a server's backups are unknown, which resolves nothing.
+  for (const { name } of cluster.servers)
+    await until(
+      'a backup succeeds',
+      async () => (await cluster.netq(name, 'config', 'ts', 'backup')).status === 0,
+    )
+  await until('the recovery is reported', () => listFaults().length > 1, 120_000)
+  expect(listFaults()).toEqual(['Alert begins', 'Alert ends'])
+
+  // The heartbeats stop with cts-auth, but the writes do not. This is longer than the alarm's delay and a poll.
+  const daemons = await Promise.all(cluster.servers.map(({ services }) => services.running('cts-auth')))
+  for (const daemon of daemons) process.kill(daemon!.pid, 'SIGSTOP')
+  await delay(32_000)
+  for (const daemon of daemons) process.kill(daemon!.pid, 'SIGCONT')
+  expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toEqual([])
+}, 400_000)

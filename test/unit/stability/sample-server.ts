@@ -16,6 +16,7 @@ import { registerScalarSettingRoutes } from '../../../src/admin/settings/scalar-
 import { createLog } from '../../../src/base/platform/log.ts'
 import type { InstallPaths } from '../../../src/base/platform/paths.ts'
 import { formatBackupName } from '../../../src/cluster/backup/files.ts'
+import { BackupMonitor } from '../../../src/cluster/backup/monitor.ts'
 import { checkClusterHealth } from '../../../src/cluster/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/cluster/ratelimit/throttled-clients.ts'
 import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
@@ -73,6 +74,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const store = createSampleStore(now)
   const parts = {
     paths,
+    backups: new BackupMonitor(paths),
     self: A,
     log: createLog('contract', 'error'),
     controller: {

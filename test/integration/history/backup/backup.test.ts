@@ -18,10 +18,10 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { isBackupInLocalHistory } from '../../../../src/admin/cluster/restore-history.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
 import {
-  findHistoryBackups,
   requireHistoryKeys,
   stageHistoryRestore,
 } from '../../../../src/cluster/backup/history-restore-staging.ts'
+import { findHistoryBackups } from '../../../../src/cluster/backup/history-search.ts'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { encryptEarlierChains } from '../../../../src/history/backup/encrypt-earlier.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'

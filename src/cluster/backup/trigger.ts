@@ -1,15 +1,11 @@
 import { spawn } from 'node:child_process'
 import { existsSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { readNetqConfig } from '../../base/config/netq-yml.ts'
 import { buildContainerBackupCommand, isInContainer } from '../../base/platform/daemon/container.ts'
 import { BUNDLE_DIR } from '../../base/platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../base/platform/daemon/systemd.ts'
 import { replaceFile } from '../../base/platform/files.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import type { BackupStatus } from '../../protocol/cluster/server-report.ts'
-import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
-import { findNewestBackup, listBackups, listPreRestoreCopies } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */
 const getRequestPath = (paths: InstallPaths) => join(paths.backupTempDir, 'asked-for')
@@ -47,41 +43,4 @@ function runBackup(paths: InstallPaths): Promise<boolean> {
     child.once('error', reject)
     child.once('exit', (code) => resolve(code === 0))
   })
-}
-
-const POLL_INTERVAL_MS = 60_000
-
-/** Caches the state of this server's backups, so that frequent reports need not read the directories. */
-export class BackupMonitor {
-  status: BackupStatus | undefined
-  private readonly paths: InstallPaths
-  private readonly startedAt = performance.now()
-
-  constructor(paths: InstallPaths) {
-    this.paths = paths
-  }
-
-  /**
-   * Rejects if netq.yml is invalid, in which case cts-backup creates no backups either.
-   * @returns the delay until the next poll, in milliseconds
-   */
-  async poll(): Promise<number> {
-    const { backup } = await readNetqConfig(this.paths)
-    const backups = listBackups(this.paths)
-    const newest = findNewestBackup(backups, Date.now()) ?? backups[0]
-    const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
-    this.status = {
-      every: backup.intervalMs,
-      since: Math.round(Date.now() - (performance.now() - this.startedAt)),
-      unencrypted: [...backups, ...listPreRestoreCopies(this.paths)].filter((file) => !file.isEncrypted)
-        .length,
-      unencryptedHistory: listUnencryptedChains(this.paths.historyBackups).length,
-      ...(newest ? { last: newest.time } : {}),
-      ...(existsSync(this.paths.history)
-        ? { history: historyMs === undefined ? {} : { last: historyMs } }
-        : {}),
-      ...(backup.on === 'master' ? { onMaster: true } : {}),
-    }
-    return POLL_INTERVAL_MS
-  }
 }
