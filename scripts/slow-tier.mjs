@@ -101,6 +101,7 @@ export const SLOW_TIER = [
   'unit/network/incremental',
   'unit/network/oracle',
   'unit/notifier/channels/syslog',
+  'unit/notifier/channels/webhook',
   'unit/poller/snmp/session',
   'unit/query/change-gate/evaluate',
   'unit/query/checks/custom/check',
