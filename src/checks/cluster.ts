@@ -2,13 +2,19 @@ import { formatAge } from '../base/text/format/duration.ts'
 import { formatShortList } from '../base/text/format/short-list.ts'
 import { formatIsoSeconds } from '../base/text/parse/time.ts'
 import type { NetworkState } from '../network/state/network-state.ts'
-import { ALERTS_DUTY, describeHandover, isUnreachable } from '../protocol/alerts/duties.ts'
+import {
+  ALERTS_DUTY,
+  CHANNEL_KEY_PREFIX,
+  describeHandover,
+  isUnreachable,
+} from '../protocol/alerts/duties.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
 } from '../protocol/cluster/cluster-view-schema.ts'
 import { classifyCertificate } from '../protocol/cluster/installed-certificate.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
+import { adviseOnChannel } from '../protocol/messages/health-reasons.ts'
 import { isRedisUnresponsive, serverStatuses } from '../protocol/messages/server-status.ts'
 import { checkSpecs } from '../protocol/query/check-specs.ts'
 import { type ReportedProblem, toFinding } from './engine/row-tests.ts'
@@ -99,13 +105,18 @@ function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] 
 }
 
 /** A channel that another server reaches is no failure: nothing but a notification could end it. */
-function checkChannels({ server }: Server, { duties = [] }: ClusterView, at: number): Problem[] {
+function checkChannels({ server }: Server, { servers, duties = [] }: ClusterView, at: number): Problem[] {
+  const responsive = servers.flatMap((one) => (isRedisUnresponsive(one.status) ? [] : one.server))
   return duties.flatMap((duty) => {
-    const failure = isUnreachable(duty, at) && duty.failures.find((one) => one.server === server)
+    if (!isUnreachable(duty, at)) return []
+    const { name, failures } = duty
+    // The servers that have tried may be down by now, or have another address.
+    const isUnclaimed = !failures.some((one) => responsive.includes(one.server))
+    const failure = isUnclaimed ? failures.at(-1) : failures.find((one) => one.server === server)
     if (!failure) return []
     return fail(
-      `channel ${duty.name}`,
-      `no server can deliver to the channel ${duty.name}: ${failure.problem}`,
+      `${CHANNEL_KEY_PREFIX}${name}`,
+      `no server can deliver to the channel ${name}: ${failure.problem}; ${adviseOnChannel(name)}`,
     )
   })
 }

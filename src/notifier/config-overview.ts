@@ -6,8 +6,10 @@ import {
   type DutyStatus,
   describeFailures,
   describeHandover,
+  isUnreachable,
 } from '../protocol/alerts/duties.ts'
 import { formatRule } from '../protocol/alerts/notifications.ts'
+import { adviseOnChannel } from '../protocol/messages/health-reasons.ts'
 import { findWindow } from '../protocol/notifier/silence.ts'
 import { hasLostSecret } from '../settings/framework/lost-secret.ts'
 import { formatSyslogUrl } from '../settings/notifier/syslog-server.ts'
@@ -87,6 +89,9 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
     ...errors.map((error) => `${error}\n`),
     ...(overview.warnings ?? []).map((warning) => `Warning: ${warning}\n`),
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
+    ...(overview.duties ?? [])
+      .filter((duty) => isUnreachable(duty, now))
+      .map(({ name }) => `\nNotifications to ${name} are overdue; ${adviseOnChannel(name)}\n`),
     `\n${formatTable(['Filter', 'Rule', 'Output'], filterRows)}`,
   ]
   const active = silences.map((silence) => findWindow(silence, now)).filter(({ until }) => until > now)

@@ -1,6 +1,6 @@
 import { quorumSize } from '../../cluster/control/decide/cluster-facts.ts'
 import type { ServerStatusRow } from '../../cluster/control/observe/server-status-table.ts'
-import type { ClusterHealth } from '../../protocol/cluster/health.ts'
+import { type ClusterHealth, listChannelProblems } from '../../protocol/cluster/health.ts'
 import type { ServerReport } from '../../protocol/cluster/server-report.ts'
 import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../protocol/console/console-api.ts'
 import { serverStatuses, toStatusSeverity } from '../../protocol/messages/server-status.ts'
@@ -17,7 +17,9 @@ export async function fetchConsoleOverview(
   const [poll, agents, sites] = await Promise.all([pollCluster(deps), deps.agents(), listSiteNames(deps)])
   const now = Date.now()
   const rows = await readServerStatusRows(deps, poll, now)
-  const { state, writesTaken, reasons } = await deps.check()
+  const health = await deps.check()
+  const { state, writesTaken, reasons } = health
+  const channelProblems = listChannelProblems(health)
   return {
     self: deps.self,
     at: now / 1000,
@@ -25,6 +27,7 @@ export async function fetchConsoleOverview(
     state,
     writesTaken,
     reasons: reasons.map(({ sentence }) => sentence),
+    ...(channelProblems.length > 0 && { channelProblems }),
     servers: rows.map((row) => toConsoleServer(row, poll.reports, agents)),
     agents: agents?.description ?? null,
     ...(sites.length > 1 && { sites }),

@@ -9,15 +9,13 @@ import { parseJsonObject } from '../../base/text/parse/json.ts'
 import { type AlertsResponse, isOpen, type Polled } from '../../protocol/alerts/api-alerts.ts'
 import { describeInEffect } from '../../protocol/alerts/in-effect.ts'
 import { type AgentsResponse, evaluateNetwork } from '../../protocol/alerts/network-verdict.ts'
-import type { ClusterHealth } from '../../protocol/cluster/health.ts'
+import { type ClusterHealth, listChannelProblems } from '../../protocol/cluster/health.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { captureCommand } from './subcommand.ts'
 
 const MAX_LISTED_ALERTS = 8
 const MAX_LISTED_HOSTS = 8
-/** The notes of `netq config ts check` which mean that a channel gets no pages. */
-const NO_PAGING_CODES = ['channel-unreachable', 'channel-secret-lost']
 const EXIT_BY_LEVEL = {
   good: EXIT_STATUS.success,
   warning: EXIT_STATUS.negative,
@@ -71,14 +69,16 @@ export const printStatus: CommandHandler = async (args, context) => {
     isServer ? fetchJson<ClusterHealth>('config ts check', 'state', context) : undefined,
     isServer ? fetchJson<SecurityReport>('config ts show security', 'findings', context) : undefined,
   ])
-  const verdict = evaluateNetwork({ alerts, agents, cluster })
+  const channelProblems = cluster?.data ? listChannelProblems(cluster.data) : []
+  const health = cluster?.data && { ageMs: 0, data: { state: cluster.data.state, channelProblems } }
+  const verdict = evaluateNetwork({ alerts, agents, cluster: health })
   const error = alerts.error ?? agents.error
   const network = { ...verdict, doubts: error ? error.message.split('\n') : verdict.doubts }
   const open = alerts.data?.alerts.filter(isOpen) ?? []
   const exit = Math.max(
     EXIT_BY_LEVEL[network.level],
     cluster ? (cluster.data?.exit ?? EXIT_STATUS.indeterminate) : 0,
-    cluster?.data?.reasons.some(({ code }) => NO_PAGING_CODES.includes(code)) ? EXIT_STATUS.negative : 0,
+    channelProblems.length > 0 ? EXIT_STATUS.negative : 0,
   )
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   const notWatched = listUnwatched(alerts.data)

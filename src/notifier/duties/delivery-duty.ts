@@ -22,6 +22,7 @@ export type DeliveryOutcome =
 export class DeliveryDuty {
   private readonly roster: DutyRoster
   private readonly duty: Duty
+  private attemptBeganAt = 0
 
   /** @param isFit returns false while this server's queue is backing off */
   constructor(roster: DutyRoster, receiver: string, isFit: () => boolean) {
@@ -62,6 +63,7 @@ export class DeliveryDuty {
   async findTerm(): Promise<Term | undefined> {
     await this.roster.refresh()
     if (!this.isFailing) await this.roster.handBackIfWanted(this.duty)
+    this.attemptBeganAt = this.roster.getTime()
     return this.duty.term
   }
 
@@ -79,20 +81,28 @@ export class DeliveryDuty {
   async report(outcome: DeliveryOutcome): Promise<void> {
     if (outcome.kind === 'failed' && outcome.retryAfterMs && !outcome.isBacklog)
       this.duty.beginWait(outcome.retryAfterMs, this.roster.getTime())
-    await this.roster.update(this.duty, (record, seat) => applyOutcome(record, seat, outcome))
+    const attemptMs = Math.round(this.roster.getTime() - this.attemptBeganAt)
+    await this.roster.update(this.duty, (record, seat) => applyOutcome(record, seat, outcome, attemptMs))
   }
 }
 
-function applyOutcome(record: DutyRecord, seat: Seat, outcome: DeliveryOutcome): DutyRecord {
+function applyOutcome(
+  record: DutyRecord,
+  seat: Seat,
+  outcome: DeliveryOutcome,
+  attemptMs: number,
+): DutyRecord {
   const { self, members } = seat
   if (outcome.kind !== 'failed') return endFailures(record, self, outcome.kind)
   const { problem, retryAfterMs, hasProgress, isBacklog } = outcome
   const before = hasProgress ? endFailures(record, self, 'delivered') : record
   const now = Date.now()
+  // In a cluster the first attempt does not count, so that two can time out before a third server succeeds.
+  const beganAt = members.length === 1 && !hasProgress ? now - attemptMs : now
   const failed = {
     ...withFailure(before, self, problem, now),
     tried: [...new Set([...before.tried, self])],
-    failingSince: before.failingSince ?? now,
+    failingSince: before.failingSince ?? beganAt,
   }
   const keepsDuty = members.length === 1 || (isBacklog && (retryAfterMs || before.tried.includes(self)))
   return keepsDuty ? failed : withOffer(failed, 'failed')

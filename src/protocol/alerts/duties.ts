@@ -12,6 +12,8 @@ import {
 
 /** The duty to evaluate alerts. The others have a receiver's name, which cannot contain a space. */
 export const ALERTS_DUTY = 'alert evaluation'
+/** With a receiver's name, it identifies the finding of `check cluster` and the event about its failure. */
+export const CHANNEL_KEY_PREFIX = 'channel '
 /** Longer than it takes to find that two servers get no response, and that the third does. */
 const UNREACHABLE_AFTER_MS = 15_000
 /** Bounds a server's report. */

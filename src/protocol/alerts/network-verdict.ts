@@ -40,7 +40,7 @@ export interface VerdictInputs {
   /** Only for an earlier time. The history has no continuous results, so `check all` takes their place. */
   readonly pastChecks?: Polled<CheckAllResponse> | undefined
   /** Only for the present. */
-  readonly cluster?: Polled<Pick<ConsoleClusterStatus, 'state'>> | undefined
+  readonly cluster?: Polled<Pick<ConsoleClusterStatus, 'state' | 'channelProblems'>> | undefined
 }
 
 export interface NetworkVerdict {
@@ -180,7 +180,8 @@ export function evaluateNetwork(inputs: VerdictInputs, omitsAlerted = false): Ne
   }
   if (inNetwork.length > 0 || !failed.every(isInformational))
     return toVerdict('warning', `The network ${has} warnings`)
-  if (counted.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
+  if (counted.length > 0 || inputs.cluster?.data?.channelProblems?.length)
+    return toVerdict('warning', `The telemetry servers ${need} attention`)
   if (otherFindings.length + gaps.length + notSetUp.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
   const basis = isModelOnly ? ', by the model alone' : ''

@@ -18,6 +18,13 @@ export interface ClusterHealth {
 /** The index of a state is its exit status, except that `not known` exits like `no writes`. */
 export const CLUSTER_HEALTH_STATES = ['in order', 'degraded', 'no writes', 'not known'] as const
 
+/** These reasons mean that a channel gets no pages. They do not change the state. */
+const NO_PAGING_CODES = ['channel-unreachable', 'channel-secret-lost']
+
+/** Returns the sentences about the channels that get no pages. */
+export const listChannelProblems = ({ reasons }: ClusterHealth): string[] =>
+  reasons.flatMap(({ code, sentence }) => (NO_PAGING_CODES.includes(code) ? sentence : []))
+
 /** The result when the cluster state cannot be determined, which never counts as healthy. */
 export function createUnknownHealth(reason: MessageJson): ClusterHealth {
   return { state: 'not known', exit: 2, writesTaken: null, master: null, reasons: [reason], ageSeconds: null }

@@ -131,6 +131,8 @@ export interface ConsoleClusterStatus {
   readonly state: 'in order' | 'degraded' | 'no writes' | 'not known'
   readonly writesTaken: boolean | null
   readonly reasons: readonly string[]
+  /** Those of the reasons that are about a channel that gets no pages. Absent if there are none. */
+  readonly channelProblems?: readonly string[]
   readonly servers: readonly ConsoleServerStatus[]
   /** A short summary of the agents; null if the local store is unavailable. */
   readonly agents: string | null

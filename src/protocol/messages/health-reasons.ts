@@ -8,6 +8,10 @@ import { controllerReasons } from './controller-reasons.ts'
 import { describeLostSecret, secretOwnerFields } from './lost-secrets.ts'
 import { formatSyncProgress, serverStatuses } from './server-status.ts'
 
+/** Says what to do about a channel that no server can deliver to. */
+export const adviseOnChannel = (name: string): string =>
+  `repair the receiver or the channel's settings, then run: netq test channel ${name}`
+
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
 /** An absent `server` means the local server. */
 const server = { server: optionalField(safeNameSchema) }
@@ -133,7 +137,7 @@ export const healthReasons = defineCatalog({
   'channel-unreachable': defineMessage(
     { name: safeNameSchema, seconds: numberFactSchema, problem: safeTextSchema },
     (f) =>
-      `no server has been able to deliver to the channel ${f.name} for ${formatSeconds(f.seconds)}: ${f.problem}. For details, run: netq show channels`,
+      `no server has been able to deliver to the channel ${f.name} for ${formatSeconds(f.seconds)}: ${f.problem}; ${adviseOnChannel(f.name)}`,
   ),
   'channel-secret-lost': defineMessage(secretOwnerFields, describeLostSecret),
   'secret-lost': defineMessage(secretOwnerFields, describeLostSecret),

@@ -32,7 +32,7 @@ export async function readDutyTexts(
   return new Map(await Promise.all(names.map(readText)))
 }
 
-/** Lists the duties under the current master. */
+/** Lists the duties under the current master, and those that failed under the last: a failover cures none. */
 export async function readDuties(store: StoreHandle): Promise<DutyStatus[]> {
   const [fields, info] = await Promise.all([
     store.redis.hkeys(store.keys.cursors),
@@ -45,8 +45,11 @@ export async function readDuties(store: StoreHandle): Promise<DutyStatus[]> {
   const texts = await readDutyTexts(store, [ALERTS_DUTY, ...receivers.toSorted()])
   return [...texts].flatMap(([name, text]) => {
     const record = parseDutyRecord(text)
-    if (!record || record.reign !== reign) return []
-    const { server, cause, failures, failingSince } = record
+    if (!record) return []
+    const { server, failures, failingSince } = record
+    const isCurrent = record.reign === reign
+    if (!isCurrent && failingSince === undefined) return []
+    const cause = isCurrent ? record.cause : undefined
     return { name, server, failures, ...(cause && { cause }), ...(failingSince && { failingSince }) }
   })
 }

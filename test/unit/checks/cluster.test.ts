@@ -39,6 +39,11 @@ it.each<[string, Partial<DutyStatus>, string | undefined]>([
     { failingSince: NOW - 15_000 },
     'no server can deliver to the channel hook: 503',
   ],
+  [
+    'a channel that failed on a server that is gone',
+    { failingSince: NOW - 15_000, failures: [{ server: '10.0.0.9', problem: '400', time: NOW }] },
+    "channel hook: 400; repair the receiver or the channel's settings, then run: netq test channel hook",
+  ],
   ['a channel that has just begun to fail', { failingSince: NOW - 2000 }, undefined],
   ['a channel that a replica reaches', {}, undefined],
   [

@@ -47,6 +47,14 @@ test.each([
   })
 })
 
+test('a channel that gets no pages needs attention, although the servers are in order', () => {
+  const data = { state: 'in order' as const, channelProblems: ['no server has been able to deliver'] }
+  expect(evaluate({ cluster: { data, ageMs: 0 } })).toMatchObject({
+    level: 'warning',
+    headline: 'The telemetry servers need attention',
+  })
+})
+
 test.each([
   [6, []],
   [7, ['1 check with unknown results: ntp']],

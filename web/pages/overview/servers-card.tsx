@@ -16,13 +16,20 @@ export function ServersCard({ poll }: { readonly poll: Polled<ConsoleClusterStat
 function ServerHealth({ poll }: { readonly poll: Polled<ConsoleClusterStatus> }) {
   if (isOutdated(poll)) return <StatusBadge level="unknown">{HEALTH_LABELS['not known']}</StatusBadge>
   if (!poll.data) return <LoadingIndicator />
-  const { state, reasons, servers, formed } = poll.data
+  const { state, reasons, channelProblems = [], servers, formed } = poll.data
   const master = servers.find(({ role }) => role === 'master')?.server
   const healthy = servers.filter(({ grade }) => grade === 0).length
+  const isInOrder = state === 'in order'
   return (
     <>
-      <StatusBadge level={HEALTH_LEVELS[state]}>{HEALTH_LABELS[state]}</StatusBadge>
-      {state !== 'in order' && reasons.map((reason) => <p key={reason}>{reason}</p>)}
+      {isInOrder && channelProblems.length > 0 ? (
+        <StatusBadge level="bad">A channel gets no notifications</StatusBadge>
+      ) : (
+        <StatusBadge level={HEALTH_LEVELS[state]}>{HEALTH_LABELS[state]}</StatusBadge>
+      )}
+      {(isInOrder ? channelProblems : reasons).map((reason) => (
+        <p key={reason}>{reason}</p>
+      ))}
       <p class="overview-note">
         {formed ? `${healthy} of ${servers.length} servers ok` : 'High availability is off'}
         {master === undefined ? ', no master' : `, master ${master}`}

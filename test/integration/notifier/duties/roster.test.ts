@@ -4,7 +4,7 @@ import { AlertsDuty, PROBLEM_GRACE_MS } from '../../../../src/notifier/duties/al
 import { DeliveryDuty, type DeliveryOutcome } from '../../../../src/notifier/duties/delivery-duty.ts'
 import { DutyRoster } from '../../../../src/notifier/duties/roster.ts'
 import { RECOVERED_MS, RETRY_MASTER_MS, SILENCE_MS } from '../../../../src/notifier/duties/rules.ts'
-import { ALERTS_DUTY } from '../../../../src/protocol/alerts/duties.ts'
+import { ALERTS_DUTY, isUnreachable } from '../../../../src/protocol/alerts/duties.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
@@ -21,6 +21,7 @@ let redis: Awaited<ReturnType<typeof startStore>>
 let store: StoreHandle
 let now: number
 let master: string
+let members: readonly string[]
 let reign: string
 let notifiers: Map<string, SteppedNotifier>
 /** The outcome of each server's attempts. Nothing is due while this is undefined. */
@@ -41,7 +42,7 @@ class SteppedNotifier {
       info: async () =>
         `role:${server === master ? 'master' : 'slave'}\nmaster_host:${master}\nmaster_link_status:up\nmaster_replid:${reign}`,
       hget: async (key: string, field: string) =>
-        field === 'servers' ? SERVERS.join(' ') : store.redis.hget(key, field),
+        field === 'servers' ? members.join(' ') : store.redis.hget(key, field),
       hmget: (key: string, ...fields: string[]) => store.redis.hmget(key, ...fields),
     }
     const roster = new DutyRoster({
@@ -91,6 +92,7 @@ beforeEach(async () => {
   await redis.admin.hset(store.keys.cluster, 'servers', SERVERS.join(' '))
   now = 1000
   master = A
+  members = SERVERS
   reign = /master_replid:(\w+)/.exec(await redis.admin.info('replication'))![1]!
   answer = undefined
   attempts = []
@@ -129,6 +131,31 @@ describe('delivery', () => {
     answer = () => ({ kind: 'delivered' })
     await advance(RECOVERED_MS + 2000)
     expect(await readDuty('hook')).toEqual({ name: 'hook', server: A, failures: [] })
+  })
+
+  test('keeps the time of the first failure through moves and a failover', async () => {
+    answer = () => REFUSED
+    await advance(TICK_MS)
+    const { failingSince } = (await readDuty('hook'))!
+    expect(failingSince).toBeTypeOf('number')
+    await advance(3000)
+    notifiers.delete(A)
+    master = B
+    reign = 'next'
+    await advance(3000)
+    // The real Redis still has the previous replication ID, so this reads a record of another master.
+    expect(await readDuties(store)).toMatchObject([{ name: 'hook', failingSince }])
+  })
+
+  test('counts the wait for a timeout on a single server', async () => {
+    members = [A]
+    for (const server of [B, C]) notifiers.delete(server)
+    answer = () => {
+      now += 10_000
+      return REFUSED
+    }
+    await advance(TICK_MS)
+    expect(isUnreachable((await readDuty('hook'))!, Date.now() + 5000)).toBe(true)
   })
 
   test('stays with a master whose replicas have no notifier', async () => {

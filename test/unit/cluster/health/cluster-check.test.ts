@@ -111,7 +111,7 @@ const cases: [string, HealthSnapshot, number, string][] = [
       },
     }),
     0,
-    `in order: ${A} is the master and accepts writes; no server has been able to deliver to the channel hook for 20s: 503 (from ${A}, ${B}). For details, run: netq show channels`,
+    `in order: ${A} is the master and accepts writes; no server has been able to deliver to the channel hook for 20s: 503 (from ${A}, ${B}); repair the receiver or the channel's settings, then run: netq test channel hook`,
   ],
   [
     'the notifier of a replica is silent',
