@@ -11,7 +11,9 @@ import { errorMessage, type Logger, type LogLevel } from '../base/platform/log.t
 import type { InstallPaths } from '../base/platform/paths.ts'
 import { callRoute } from '../http/client/call-route.ts'
 import type { Event } from '../notifier/channel.ts'
+import { ChannelObserver } from '../notifier/channel-observer.ts'
 import { ClusterChangeWatch } from '../notifier/cluster-change-watch.ts'
+import { withChannelFailureFilters } from '../notifier/config/channel-failure-filters.ts'
 import { formatOwnConsoleUrl } from '../notifier/dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from '../notifier/dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from '../notifier/dispatch/dispatcher.ts'
@@ -114,6 +116,7 @@ export class Notifier {
   private readonly alertsDuty: AlertsDuty
   private readonly netqd: NetqdWatch
   private readonly observer: StatusChangeObserver
+  private readonly channelObserver = new ChannelObserver()
   private alarm = new WriteOutageAlarm()
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: DeliveryRecordBuffer
@@ -177,7 +180,7 @@ export class Notifier {
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
       refreshSettings,
-      getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
+      getSettings: () => withChannelFailureFilters(this.settings.current ?? this.fallbackSettings.current!),
       watchLog: () => this.watcher.watch((keys) => [keys.log]),
       isRefuted: (event) => this.refuteAlarm(event),
     })
@@ -316,6 +319,7 @@ export class Notifier {
     const [serverHosts, audit] = await Promise.all([store.readServerHosts(), store.readAuditState()])
     const snapshot = { agents: current, asking, pollers, serverHosts, audit, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
+    await store.writeObservations(this.channelObserver.findChanges(await store.readDuties(), observed))
     return isResting && !this.observer.expectsChange(snapshot, POLL_INTERVAL_MS.resting)
   }
 

@@ -1,5 +1,6 @@
 import type { AlertCondition } from '../../protocol/alerts/condition.ts'
 import type { FaultKind } from '../../protocol/alerts/diagnosis.ts'
+import { CHANNEL_KEY_PREFIX } from '../../protocol/alerts/duties.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { bfdTable } from '../../tables/routing/bfd.ts'
@@ -65,8 +66,10 @@ const PROTOCOL_TABLES = new Set(
   [...ROUTING_PROTOCOL_TABLES, bfdTable, evpnTable, clagTable].map(({ name }) => getTableTitle(name)),
 )
 
-/** Returns undefined for a failure that another check's condition stands for. */
-export function classifyFailure(check: string, { test, about }: CheckFinding): ConditionClass | undefined {
+/** Returns undefined for a failure that another check's condition, or an event of the cluster, stands for. */
+export function classifyFailure(check: string, finding: CheckFinding): ConditionClass | undefined {
+  const { test, about, subject } = finding
+  if (check === 'cluster' && subject?.startsWith(CHANNEL_KEY_PREFIX)) return undefined
   const exception = CLASS_BY_TEST[check]?.[test]
   if (exception !== undefined) return exception ?? undefined
   if (check === 'coverage' && PROTOCOL_TABLES.has(about.table ?? '')) return SESSION_WARNING

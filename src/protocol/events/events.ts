@@ -2,8 +2,10 @@ import { parseJsonObject } from '../../base/text/parse/json.ts'
 import type { EventDraft, Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import { ALERT_KEY_PREFIX, type StoredAlert } from '../alerts/alert.ts'
+import { CHANNEL_KEY_PREFIX } from '../alerts/duties.ts'
 import type { Event } from '../alerts/notifications.ts'
 import { toAlertEvent, toCorrectionEvent } from './alert-event.ts'
+import { toChannelFailureEvent } from './channel-events.ts'
 import { clusterChangeToEvent, type KeyedRowChange, toAgentEvent } from './system-events.ts'
 
 /** A row change from the log. The rows are unvalidated JSON text from the network. */
@@ -51,6 +53,7 @@ export function changeToCorrection(
 
 function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undefined {
   if (table === 'agent') return toAgentEvent(change)
+  if (table === 'cluster' && change.key.startsWith(CHANNEL_KEY_PREFIX)) return toChannelFailureEvent(change)
   if (table === 'cluster') return clusterChangeToEvent(change)
   return findTable(table)?.toEvent?.(change)
 }

@@ -162,21 +162,22 @@ describe('check cluster', () => {
     expect(rig.list('cluster')).toEqual([])
   })
 
+  test('leaves a failing channel to the events of the cluster, but not a notifier beside it', async () => {
+    const failures = [{ server: ADDRESSES[2], problem: '503' }]
+    const duties = [{ name: 'ops', server: ADDRESSES[0], failingSince: NOW - HOUR, failures }]
+    const rig = await Object.assign(new Rig(), { duties }).run(700)
+    expect(rig.getVerdict('cluster').verdict).toBe('failed')
+    expect(rig.list('cluster')).toEqual([])
+    await Object.assign(rig, { lastServer: { notifierSilentSeconds: 60 } }).run(400)
+    expect(rig.list('cluster')).toMatchObject([{ hostname: ADDRESSES[2] }])
+  })
+
   const https = { installedCertificate: { validFrom: NOW - 100 * HOUR, validUntil: NOW - HOUR } }
   const backups = { every: 300_000, since: 0, last: NOW, history: { last: NOW - HOUR } }
-  const failChannel = (name: string) => ({
-    name,
-    server: ADDRESSES[0],
-    failingSince: NOW - HOUR,
-    failures: [{ server: ADDRESSES[2], problem: '503' }],
-  })
-  const oneChannel = { duties: [failChannel('ops')] }
 
   test.each([
     ['certificate', { lastServer: https }, { lastServer: { ...https, ...expiring } }],
     ['backup', { lastServer: { backups } }, { lastServer: { backups: { ...backups, last: NOW - HOUR } } }],
-    ['channel', oneChannel, { duties: [failChannel('ops'), failChannel('pager')] }],
-    ['notifier', oneChannel, { lastServer: { notifierSilentSeconds: 60 } }],
   ])('gives a failing %s a condition beside an earlier fault of the same test', async (_, first, second) => {
     const rig = await Object.assign(new Rig(), first).run(660)
     const [earlier] = rig.list('cluster')
