@@ -30,6 +30,7 @@ export const SLOW_TIER = [
   'integration/cli/core/remote-command',
   'integration/cli/mcp/server',
   'integration/cli/settings/devices',
+  'integration/cluster/backup/reader',
   'integration/cluster/control/address-change',
   'integration/cluster/health/store-stats',
   'integration/cluster/peers/rogue-peer',

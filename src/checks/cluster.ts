@@ -8,6 +8,7 @@ import {
   describeHandover,
   isUnreachable,
 } from '../protocol/alerts/duties.ts'
+import { DIRECTORY_SUBJECT, describeDirectoryFault } from '../protocol/cluster/backup-directory.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -136,7 +137,8 @@ const formatExpiry = (end: number, at: number) =>
 
 function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
   if (!backups) return [{ unknown: 'backup status not reported yet' }]
-  const { every, since, onMaster } = backups
+  const { every, since, onMaster, unreadable } = backups
+  if (unreadable) return [fail(DIRECTORY_SUBJECT, describeDirectoryFault(unreadable))]
   if (onMaster && role !== 'master') return []
   // A newly promoted master continues the previous master's backups.
   const schedules = (onMaster ? servers : [{ backups }]).flatMap((server) => server.backups ?? [])

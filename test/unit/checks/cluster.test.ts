@@ -105,6 +105,16 @@ it.each<[string, Partial<Server>, string]>([
     { backups: { ...backups, last: NOW, history: {} } },
     'no history backup has ever completed',
   ],
+  [
+    'a backup directory that hangs',
+    { backups: { ...backups, unreadable: { directory: '/var/backup' } } },
+    'the backup directory /var/backup does not respond',
+  ],
+  [
+    'a backup directory that fails',
+    { backups: { ...backups, unreadable: { directory: '/var/backup', failure: 'ESTALE' } } },
+    'the backup directory /var/backup cannot be read (ESTALE)',
+  ],
   ['no backup for days', { backups }, 'no backup has ever completed'],
   ['a wrong clock', { clock: NOW - 90 * SECOND }, 'clock is 1m:30s behind the master'],
 ])('%s fails the server', async (_, changed, reason) => {
