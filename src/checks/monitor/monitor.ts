@@ -199,7 +199,8 @@ export class CheckMonitor {
         ...(isExtra(entry) && { isExtra: true }),
       })),
       reports,
-      ...(!hasQuick && { watermark: at - this.schedule.measureLagMs(now) }),
+      // On a busy server, some test is always due. Its lag is known unless it has never run.
+      ...((hasAllOutcomes || !hasQuick) && { watermark: at - this.schedule.measureLagMs(now) }),
       behind: this.schedule.listBehind(),
       results,
       ...(hasAllOutcomes && { verdicts: this.views.listVerdicts((check) => this.listViewed(check, now)) }),

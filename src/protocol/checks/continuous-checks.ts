@@ -61,7 +61,7 @@ export interface CheckProgress {
   readonly reports: readonly TestReport[]
   /** The tests that have changes to see. The latest report of any other still holds. */
   readonly behind?: readonly string[]
-  /** The tests that a page waits for have seen every change up to this time. Absent while more are due. */
+  /** The tests that a page waits for have seen every change up to this time. Absent until they have run. */
   readonly watermark?: number
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]

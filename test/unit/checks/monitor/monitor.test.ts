@@ -68,6 +68,8 @@ class Rig {
   costMs = 0
   /** The time that passes whenever the monitor reads its clock. */
   msPerReading = 0
+  /** Called after each poll. */
+  onProgress = (_progress) => {}
   private readonly entries: ChangeLogEntry[] = []
   private now = 0
   private readonly monitor = new CheckMonitor(
@@ -113,6 +115,7 @@ class Rig {
     for (;;) {
       const progress = await this.monitor.poll(this.sequence++, sources, at)
       this.conditions.update(progress)
+      this.onProgress(progress)
       ran.push(...progress.reports.map(({ id }) => id))
       if (!progress.hasMore) return { ran, results: progress.results, hosts: new Set(store.requestedHosts) }
     }
@@ -295,6 +298,18 @@ test('a poll that exceeds MAX_POLL_MS leaves its other tests to the next', async
   // On its clock, the minute passes after which MAC Consistency first runs.
   expect(new Set((await slow.run()).ran)).toEqual(new Set([...ran, 'evpn\tMAC Consistency']))
   expect(slow.sequence).toBeGreaterThanOrEqual(ran.length)
+})
+
+test('the watermark keeps up on a slow server on which some test is due at every moment', async () => {
+  const rig = new Rig()
+  await rig.run()
+  rig.msPerReading = readLimit('MAX_POLL_MS') + 1
+  const watermarks: (number | undefined)[] = []
+  rig.onProgress = ({ watermark }) => watermarks.push(watermark) < 100 && rig.log('leaf01', 'link')
+  rig.log('leaf01', 'link')
+  await rig.run()
+  expect(watermarks.slice(0, 100)).toEqual(Array(100).fill(expect.any(Number)))
+  expect(watermarks[0]).toBeLessThan(NOW)
 })
 
 test.for(listSides('MAX_UNDEFERRED_AGENTS'))(
