@@ -7,7 +7,7 @@ import type { PingConnection } from '../../../store/client/ping-connection.ts'
 const PING_INTERVAL_MS = 50
 /** When a ping is this late, beyond the round-trip time, the kernel is probed. */
 const LATE_PING_MS = 20
-const PROBE_INTERVAL_MS = 30
+const PROBE_INTERVAL_MS = 25
 /**
  * The machine is lost when this many TCP connects in a row, one per PROBE_INTERVAL_MS, are unanswered. They
  * are counted, not timed, so that a stall of this process proves nothing. At 1% packet loss in each
