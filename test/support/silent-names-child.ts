@@ -34,10 +34,10 @@ const neverAborted = new AbortController().signal
 const toCode = (error: NodeJS.ErrnoException) => error.code
 const resolveOrFail = (name: string) => resolveName(name).catch(toCode)
 
-const countProcesses = (command: string) =>
+const listProcesses = (command: string) =>
   readdirSync('/proc').filter((pid) =>
     attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(command), false),
-  ).length
+  )
 
 function connectTo(host: string): Promise<string> {
   const socket = connect({ host, port: HTTP_PORT })
@@ -99,7 +99,7 @@ async function playManyHangingNames() {
   const sent = await sendToPager()
   const failures = [...new Set(await Promise.all(hanging))]
   const wasPagerAsked = asked.has('pager.example.test')
-  return { addresses, file, sent, failures, wasPagerAsked, processes: countProcesses('ahosts') }
+  return { addresses, file, sent, failures, wasPagerAsked, processes: listProcesses('ahosts').length }
 }
 
 async function playOutage() {
@@ -160,7 +160,10 @@ async function playHangingDirectory() {
   const askedForLocal = [...asked]
   for (let n = 0; n < 5; n++) fetchAccountRole('alice', paths).catch(() => {})
   await until('the directory is asked', () => asked.size > 0)
-  return { uid, roles, askedForLocal, helpers: countProcesses('netq-pam.js') }
+  const helpers = listProcesses('netq-pam.js')
+  // They would keep this program's standard error open.
+  for (const pid of helpers) process.kill(Number(pid))
+  return { uid, roles, askedForLocal, helpers: helpers.length }
 }
 
 const SCENARIOS = { playManyHangingNames, playOutage, playTraps, playHangingDirectory }

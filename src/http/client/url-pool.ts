@@ -61,6 +61,8 @@ function limitTunnelSetup(agent: Agent, timeoutMs: number): void {
       done?.(error, tunnel)
     })
     const timer = setTimeout(() => socket?.destroy(new Error('the tunnel timed out')), timeoutMs).unref()
+    // Node adds its reader again whenever it runs, so each piece of a response would double their number.
+    socket?.on('newListener', (event, listener) => event === 'readable' && socket.off(event, listener))
     return socket
   }
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { HttpTimeoutError, sendRequest } from '../../../../src/http/client/request.ts'
 import { UrlPool } from '../../../../src/http/client/url-pool.ts'
 
@@ -13,6 +13,9 @@ test.each([
   ['trickles its response', trickle],
   ['leads to a server that never ends the handshake', (socket) => socket.write('HTTP/1.1 200 OK\r\n\r\n')],
 ])('closes the connection to a proxy that %s', async (_, respond: (socket: Socket) => unknown) => {
+  const onWarning = vi.fn()
+  process.on('warning', onWarning)
+  onTestFinished(() => void process.off('warning', onWarning))
   const closed = Promise.withResolvers<unknown>()
   const server = createServer((socket) => {
     socket.on('error', () => {}).once('close', closed.resolve)
@@ -26,4 +29,5 @@ test.each([
   const request = sendRequest(pool.getDestination(), { path: '/', timeouts: { totalMs: 100 } })
   await expect(request).rejects.toThrow(HttpTimeoutError)
   await closed.promise
+  expect(onWarning).not.toHaveBeenCalled()
 })
