@@ -24,6 +24,7 @@ export const SLOW_TIER = [
   'integration/app/new-scalar-setting',
   'integration/base/platform/daemon/sd-notify',
   'integration/base/platform/daemon/standby',
+  'integration/base/platform/net/resolver',
   'integration/cli/commands/setup',
   'integration/cli/core/demo',
   'integration/cli/core/exit',
