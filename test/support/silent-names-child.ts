@@ -1,4 +1,4 @@
-/** Runs one scenario in a PrivateSystem, beside a name server that ignores some names. Prints its findings. */
+/** Runs a scenario in a PrivateSystem, beside a name server that ignores some names. Prints its findings. */
 
 import { execFile } from 'node:child_process'
 import { createSocket } from 'node:dgram'
