@@ -4,6 +4,7 @@ import type { Alert, AlertingStatus } from './alerts/alert.ts'
 import type { DeliveryRecord } from './alerts/notifications.ts'
 import type { ValidationStatus } from './alerts/validation-result.ts'
 import type { BaselineRows } from './checks/baseline.ts'
+import type { TableGap } from './core/given-up-tables.ts'
 import type { ChangeLoss, ReportedLoss } from './core/lost-changes.ts'
 import type { DeferredNewHostStats, QuotaViolation } from './messages/quota-reasons.ts'
 import type { Silence } from './notifier/silence.ts'
@@ -40,6 +41,8 @@ export interface AgentRecord {
   readonly limited?: QuotaViolation
   /** The latest losses of batches, oldest first. Undefined if there were none, and in history. */
   readonly losses?: readonly ReportedLoss[]
+  /** The tables that are given up, and the last gap of each that was. Undefined if none, and in history. */
+  readonly tableGaps?: readonly TableGap[]
   /** The node's labels: those set on the servers over those from its netq.yml. Undefined if it has none. */
   readonly labels?: Readonly<Record<string, string>>
 }
@@ -48,6 +51,8 @@ export interface AgentReportedInfo {
   readonly version: string
   /** See core/version.ts. Undefined before the first heartbeat, and in history from before 0.2.0. */
   readonly protocol?: number
+  /** Tells the store that the agent sends a table again after giving it up. Readers do not see it. */
+  readonly canGiveUp?: true
   /** The node's boot time and the agent's start time, in epoch milliseconds by the agent's clock. */
   readonly systemStart: number
   readonly agentStart: number

@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import { CLOCK_SETTLE_MS } from '../../base/platform/clock.ts'
 import { DEFAULT_HOSTNAMES } from '../../base/text/net/hostname.ts'
+import { ROW_MEMORY_FACTOR, ROW_OVERHEAD_BYTES } from '../../protocol/core/given-up-tables.ts'
 import { MIN_PROTOCOL_VERSION, MIN_RELEASE, PROTOCOL_VERSION } from '../../protocol/core/version.ts'
 import { MAX_DOCUMENT_BYTES } from '../../protocol/stats/samples.ts'
 import { LIMIT_DEFINITIONS } from '../../protocol/values/limits.ts'
@@ -22,6 +23,7 @@ import decommission from '../lua/decommission.lua'
 import deviceHolds from '../lua/device-holds.lua'
 import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
+import givenUpTables from '../lua/given-up-tables.lua'
 import limits from '../lua/limits.lua'
 import loginRequests from '../lua/login-requests.lua'
 import logins from '../lua/logins.lua'
@@ -50,7 +52,7 @@ const toBlock = (source: string) => `do\n${source}\nend`
 
 /** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
-  ...[prelude, clock, logins, admission, limits, agents, samples, batchParse, tableState],
+  ...[prelude, clock, logins, admission, limits, givenUpTables, agents, samples, batchParse, tableState],
   toBlock([lostChanges, batch].join('\n')),
   ...[toBlock(cluster), toBlock(migrateHostnames), toBlock(audit), deviceHolds],
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
@@ -89,6 +91,8 @@ export function buildLuaLibrary(prefix: string): string {
     RESTORE_ITEMS: listRestoreItems().map(formatRestoreItem).join(', '),
     DEFAULT_HOSTNAMES: DEFAULT_HOSTNAMES.join(' '),
     TABLES: tableNames.join(', '),
+    ROW_MEMORY_FACTOR: String(ROW_MEMORY_FACTOR),
+    ROW_OVERHEAD_BYTES: String(ROW_OVERHEAD_BYTES),
   }
   return LUA_TEMPLATE.replace(/@([A-Z_]+)@/g, (_, name: string) => values[name]!)
 }

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import type { Redis } from 'ioredis'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
+import { type GivenUpNotice, parseGivenUpNotice } from '../../protocol/core/given-up-tables.ts'
 import { type LuaFunctionReply, luaFunctionReplySchema } from '../../protocol/core/redis-replies.ts'
 import { validateWithSchema } from '../../protocol/values/schemas.ts'
 
@@ -26,6 +27,8 @@ export interface ClusterInfo {
   readonly certificates?: ReadonlyMap<string, string>
   /** The cluster IDs that this store had before HA was disabled and re-enabled. Absent in batch replies. */
   readonly previousClusterIds?: readonly string[]
+  /** Set while the host has given up tables. Absent in the reply to a hello. */
+  readonly givenUp?: GivenUpNotice
 }
 
 const UNEXPECTED_REPLY = 'unexpected reply: not a netq telemetry server'
@@ -38,7 +41,8 @@ export function parseClusterInfo(reply: LuaFunctionReply): ClusterInfo {
   const markers = /^(\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(reply[8] ?? '')
   if (!markers) throw new Error(`${UNEXPECTED_REPLY} (it does not say what is on disk)`)
   const flush = { marker: Number(markers[1]), onMajority: Number(markers[2]), onAll: Number(markers[3]) }
-  return { lastAppliedSeq, servers, clusterId, flush }
+  const givenUp = parseGivenUpNotice(reply[12])
+  return { lastAppliedSeq, servers, clusterId, flush, ...(givenUp && { givenUp }) }
 }
 
 /** Parses a hello or heartbeat reply. */

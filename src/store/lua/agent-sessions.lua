@@ -198,6 +198,7 @@ end
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
 -- addresses, for an agent that has sent their version. An unaccepted host gets no address in either.
+-- The thirteenth lists the tables that the host has given up, if any.
 -- A hello has no protocol version, so it is compared here: every agent sends a heartbeat before any batch.
 -- Errors: FOREIGN if another session writes for the host, or the agent is too old.
 local function agent_heartbeat(_, args)
@@ -208,7 +209,8 @@ local function agent_heartbeat(_, args)
   if not host then return refused_error('invalid hostname') end
   if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected', 'outdated')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected', 'outdated',
+    'given-up')
   if fields[1] ~= session then return foreign_error(host) end
   local now = now_ms()
   local cluster = read_cluster()
@@ -232,7 +234,10 @@ local function agent_heartbeat(_, args)
     reply[11] = reply[11] or ''
     reply[12] = read_monitored_addresses(args[7], is_unaccepted)
   end
-  return reply
+  if not fields[8] then return reply end
+  local writer = { host = host, quotas = get_quotas(cluster, host), usage = load_usage(host, now) }
+  load_given_up(writer, fields[8])
+  return add_given_up_reply(reply, writer)
 end
 
 -- netq_vouched

@@ -110,7 +110,7 @@ local function parse_batch(payload)
     at = stop + 2
   end
   if n == 0 then return nil, 'the batch is empty' end
-  batch.lines, batch.puts = n, puts
+  batch.lines, batch.puts, batch.bytes = n, puts, length
   return batch
 end
 

@@ -172,7 +172,7 @@ local function open_writer(name, session)
   local host = canonical_host(name)
   if not host then return nil, refused_error('invalid hostname') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'complete')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'complete', 'given-up')
   if fields[1] ~= session then return nil, foreign_error(host) end
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
@@ -183,13 +183,16 @@ local function open_writer(name, session)
   local active_syncs = {}
   for _, tbl in ipairs(call('SMEMBERS', DATA .. 'reading:' .. host)) do active_syncs[tbl] = true end
   local now = now_ms()
-  return { host = host, key = key, last_seq = last_seq, shift = shift, cluster = cluster, now = now,
+  local writer = { host = host, key = key, last_seq = last_seq, shift = shift, cluster = cluster, now = now,
     now_text = int(now), work = 0, applied = 0, quotas = get_quotas(cluster, host), usage = load_usage(host, now),
     active_syncs = active_syncs, tables = {}, complete = tonumber(fields[4] or '') }
+  load_given_up(writer, fields[5])
+  return writer
 end
 
 -- Applies a batch atomically if it follows the last applied one. Returns OK; KNOWN (already applied); GAP
--- (does not follow); LIMITED with the limit's code, its value and the retry delay; or nil and the problem.
+-- (does not follow); LIMITED with the limit's code, its value, the retry delay and whether that is too brief
+-- to be reported; or nil and the problem.
 local function apply_batch(writer, prev_text, seq_text, time_text, payload, resent)
   local prev = parse_uint(prev_text)
   local seq = parse_uint(seq_text)
@@ -201,24 +204,29 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   writer.work = writer.work + 1
   if seq <= writer.last_seq then return 'KNOWN' end
   if prev ~= writer.last_seq then return 'GAP' end
-  local batch, problem = parse_batch(payload)
-  if not batch then return nil, problem end
-  if not is_next_batch(prev, seq, batch) then
+  local whole, problem = parse_batch(payload)
+  if not whole then return nil, problem end
+  if not is_next_batch(prev, seq, whole) then
     return nil, 'the batch skips sequence numbers without a valid gap record'
   end
-  local code, limit, wait = find_exceeded_limit(writer, batch, #payload)
-  if code then return 'LIMITED', code, limit, wait end
   local now = writer.now
   local time = to_master_time(agent_time, writer.shift, writer.now)
   -- Clamp the change time: it cannot precede the epoch or follow the time of receipt.
   local changed = time >= now and writer.now_text or int(max(0, time))
+  -- This comes first, so that a rate limit cannot keep a host from giving up the table that exceeds it.
+  local batch, size_code, size_limit, size_wait, is_brief = fit_batch(writer, whole, tonumber(changed))
+  local code, limit, wait = find_exceeded_limit(writer, batch)
+  -- A brief wait to end a full sync needs no operator attention.
+  if code then return 'LIMITED', code, limit, wait, code == 'readings' end
+  if size_code then return 'LIMITED', size_code, size_limit, size_wait, is_brief end
   local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, changed)
   writer.complete = min(now, max(writer.complete or 0, tonumber(changed)))
   charge_full_sync(writer.now, scanned, added)
   local logged = log_changes(writer.host, prev_text, seq_text, time_text, text, previous_rows, resent, changed)
   local sampled = append_samples(writer.host, samples, time, now)
-  local work = batch.lines + scanned + #payload / 1024
-  charge_batch(writer, batch, #payload, work, added, logged, sampled)
+  local work = whole.lines + scanned + #payload / 1024
+  charge_batch(writer, batch, batch.bytes, work, added, logged, sampled)
+  if batch.resyncs then save_resyncs(writer, batch) end
   writer.last_seq, writer.applied, writer.work = seq, writer.applied + 1, writer.work + work
   return 'OK'
 end
@@ -235,7 +243,7 @@ end
 -- Applies batches in order, each atomically, until one fails or the work limit is reached. The agent resends
 -- everything after the returned sequence number. Returns {status, last applied sequence number, ...}, where
 -- status is OK, GAP (the next batch does not follow) or REFUSED (the next batch is malformed; its number and
--- the reason are appended).
+-- the reason are appended). With OK, the thirteenth element lists the tables that are given up, if any.
 -- Errors: LIMITED code limit ms (the first batch would exceed a limit, and none was applied); FOREIGN
 -- (another session now writes for this host).
 local function push(_, args)
@@ -246,10 +254,11 @@ local function push(_, args)
     for i = 3, #args, 5 do
       if writer.work >= MAX_WORK then return end
       local resent = args[i + 3] ~= '' and 'resent' or nil
-      local status, problem, limit, wait = apply_batch(writer, args[i], args[i + 1], args[i + 2], args[i + 4], resent)
+      local status, problem, limit, wait, is_brief =
+        apply_batch(writer, args[i], args[i + 1], args[i + 2], args[i + 4], resent)
       if status == 'LIMITED' then
         -- Acknowledge the earlier batches. The next call starts with this one and gets the error.
-        if writer.applied == 0 then reply = limited_error(writer, problem, limit, wait) end
+        if writer.applied == 0 then reply = limited_error(writer, problem, limit, wait, is_brief) end
         return
       elseif status == 'GAP' then
         reply = build_reply('GAP', writer.last_seq, writer.cluster)
@@ -265,7 +274,7 @@ local function push(_, args)
   local ok, failure = pcall(apply_all)
   save_last_seq(writer)
   if not ok then error(failure) end
-  return reply or build_reply('OK', writer.last_seq, writer.cluster)
+  return reply or add_given_up_reply(build_reply('OK', writer.last_seq, writer.cluster), writer)
 end
 
 register('netq_push', push)

@@ -18,6 +18,9 @@ local get_quotas
 local reset_usage
 local load_usage
 local find_exceeded_limit
+local find_room
+local find_exceeded_size
+local find_exceeded_total
 local charge_batch
 local charge_full_sync
 local limited_error
@@ -52,12 +55,15 @@ local SYNC_BUDGET_MS = 1000
 local MAX_SYNC_REST_MS = 10000
 local SCAN_US_PER_ROW = 0.5
 local DELETE_US_PER_ROW = 4
+local NO_LIMIT = 2 ^ 50
 local TOTALS = DATA .. 'totals'
 
 -- Since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest reason.
 local counters = { logged = 0, sampled = 0, refused = 0 }
 -- Usage by host: rows, size, tables ("link route "), when its two buckets will be full again
 -- (changes_full_at, pace_full_at), and the set of tables that received a large row (large_row_tables).
+-- `sizes` has the last measurement by table, and `is_measured` is set until the next change. `kept_rows` and
+-- `kept_size` are the part that given-up tables have (given-up-tables.lua).
 local usage_by_host = {}
 -- The set of hosts to measure.
 local to_measure = {}
@@ -113,7 +119,7 @@ function load_usage(host, now)
   if usage then return usage end
   local fields = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
   usage = { rows = tonumber(fields[1] or 0), size = tonumber(fields[2] or 0), tables = fields[3] or '',
-    changes_full_at = 0, pace_full_at = 0, large_row_tables = {} }
+    changes_full_at = 0, pace_full_at = 0, large_row_tables = {}, sizes = {}, kept_rows = 0, kept_size = 0 }
   usage_by_host[host], to_measure[host] = usage, true
   return usage
 end
@@ -153,15 +159,17 @@ local function find_new_tables(known, names)
   return new, n
 end
 
--- Returns the code and value of the limit that a batch would exceed, and the retry delay in ms; nil if none.
-function find_exceeded_limit(writer, batch, bytes)
+-- Returns the code and value of the limit of rates or tables that a batch would exceed, and the retry delay
+-- in ms; nil if none.
+function find_exceeded_limit(writer, batch)
   local quotas = writer.quotas
   local usage = writer.usage
   local now = writer.now
   if quotas.changes and usage.changes_full_at - now > BURST_MS then
     return 'changes', quotas.changes, usage.changes_full_at - now - BURST_MS
   end
-  if quotas.pace and usage.pace_full_at - now > BURST_MS then
+  -- A batch whose lines were all dropped writes nothing to the log.
+  if quotas.pace and batch.lines ~= 0 and usage.pace_full_at - now > BURST_MS then
     return 'pace', quotas.pace, usage.pace_full_at - now - BURST_MS
   end
   if quotas.rows and batch.ends_sync and usage.rows > LARGE_HOST_ROWS and sync_rest_until - now > SYNC_BUDGET_MS then
@@ -176,22 +184,49 @@ function find_exceeded_limit(writer, batch, bytes)
     usage.tables = usage.tables .. new
     call('HSET', writer.key, 'tables', usage.tables)
   end
-  if quotas.rows and usage.rows + batch.puts > quotas.rows
-    and usage.rows + count_new_rows(writer.host, batch.changes) > quotas.rows then
-    return 'rows', quotas.rows, RETRY_MS
-  end
-  if quotas.bytes and 2 * (usage.size + bytes) > quotas.bytes then
+end
+
+-- Returns the memory that a host's rows may take, with the code and value of the limit that decides it. Above
+-- the shared quota of unaccepted hosts only the large ones are limited, so that one does not stop the rest.
+local function find_memory_quota(writer)
+  local quotas = writer.quotas
+  local bytes = quotas.bytes or NO_LIMIT
+  local share = quotas.shared
+    and max(quotas.shared / unaccepted.count, quotas.shared - unaccepted.size + writer.usage.size)
+  if share and share < bytes then return share, 'shared', quotas.shared end
+  return bytes, 'bytes', bytes
+end
+
+-- Returns the rows and the memory that a host's current tables leave free, and the limit on the memory.
+function find_room(writer)
+  local usage = writer.usage
+  local bytes, code, limit = find_memory_quota(writer)
+  if not usage.is_measured then to_measure[writer.host] = true end
+  return (writer.quotas.rows or NO_LIMIT) - usage.rows + usage.kept_rows, bytes - usage.size + usage.kept_size,
+    code, limit
+end
+
+-- Returns the code and value of the limit of rows or memory that a batch would exceed, if any. `exempt_rows`
+-- and `exempt_size` are the part of the host's usage that does not count.
+function find_exceeded_size(writer, batch, exempt_rows, exempt_size)
+  local max_rows = writer.quotas.rows
+  local rows = writer.usage.rows - exempt_rows
+  if max_rows and rows + batch.puts > max_rows and rows + count_new_rows(writer.host, batch.changes) > max_rows then
     to_measure[writer.host] = true
-    if usage.size + bytes > quotas.bytes then return 'bytes', quotas.bytes, RETRY_MS end
+    return 'rows', max_rows
   end
-  -- Above their shared quota only the large hosts wait, so that one does not stop the rest. At twice that,
-  -- all do.
-  if quotas.shared and unaccepted.size + bytes > quotas.shared then
-    to_measure[writer.host] = true
-    if (usage.size + bytes) * unaccepted.count > quotas.shared or unaccepted.size > 2 * quotas.shared then
-      return 'shared', quotas.shared, RETRY_MS
-    end
-  end
+  local size = writer.usage.size - exempt_size + batch.bytes
+  local bytes, code, limit = find_memory_quota(writer)
+  if 2 * size > bytes then to_measure[writer.host] = true end
+  if size > bytes then return code, limit end
+end
+
+-- At twice their shared quota all unaccepted hosts wait. Returns the same as find_exceeded_limit.
+function find_exceeded_total(writer, batch)
+  local shared = writer.quotas.shared
+  if not shared or unaccepted.size + batch.bytes <= shared then return end
+  to_measure[writer.host] = true
+  if unaccepted.size > 2 * shared then return 'shared', shared, RETRY_MS end
 end
 
 -- Charges an applied batch to its host. `work` is in the units of MAX_WORK (batch.lua), and `added` is the
@@ -201,11 +236,13 @@ function charge_batch(writer, batch, bytes, work, added, logged, sampled)
   local usage = writer.usage
   if quotas.changes then usage.changes_full_at = spend(usage.changes_full_at, writer.now, work, quotas.changes) end
   -- Charge even while memory is plentiful, so that the heaviest writers are throttled first when it runs low.
-  if quotas.fair then
+  -- The rows of a given-up table were charged when they came, and their deletion must not delay the others.
+  if quotas.fair and not (batch.ends_resync or batch.deletes_kept) then
     usage.pace_full_at = min(spend(usage.pace_full_at, writer.now, logged + sampled, quotas.fair),
       writer.now + BURST_MS + MAX_DEBT_MS)
   end
   usage.rows = max(0, usage.rows + added)
+  if batch.puts > 0 or added ~= 0 then usage.is_measured = false end
   if batch.puts > 0 then usage.size = usage.size + bytes end
   if batch.puts > 0 and quotas.shared then unaccepted.size = unaccepted.size + bytes end
   if batch.large_row_tables then
@@ -224,10 +261,10 @@ function charge_full_sync(started, scanned, added)
   sync_rest_until = min(max(sync_rest_until, ended) + 2 * duration, now + MAX_SYNC_REST_MS)
 end
 
--- Returns the LIMITED error for a batch, and records it for operators. The agent keeps the batch and retries.
-function limited_error(writer, code, limit, wait)
-  -- A brief wait to end a full sync needs no operator attention.
-  if code ~= 'readings' then
+-- Returns the LIMITED error for a batch, and records it for operators unless the wait is brief. The agent
+-- keeps the batch and retries.
+function limited_error(writer, code, limit, wait, is_brief)
+  if not is_brief then
     local key = agent_key(writer.host)
     local previous_code, first, last = match(call('HGET', key, 'limited') or '', '^(%l+) %d+ (%d+) (%d+)$')
     if previous_code ~= code or writer.now - last > THROTTLE_PERIOD_MS then first = int(writer.now) end
@@ -266,6 +303,7 @@ local function measure(host)
   local names = {}
   local rows = 0
   local size = 0
+  local sizes = {}
   for _, name in ipairs(TABLES) do names[name] = true end
   for name in string.gmatch(fields[2] or '', '%S+') do names[name] = true end
   for name in pairs(names) do
@@ -279,11 +317,16 @@ local function measure(host)
         counters.fully_measured_host = host
       end
       rows = rows + n
-      size = size + (call('MEMORY', 'USAGE', state, 'SAMPLES', has_large_row and 0 or SAMPLED_ROWS) or 0)
+      sizes[name] = (call('MEMORY', 'USAGE', state, 'SAMPLES', has_large_row and 0 or SAMPLED_ROWS) or 0)
         + (call('MEMORY', 'USAGE', DATA .. 'sync:' .. name .. ':' .. host, 'SAMPLES', SAMPLED_ROWS) or 0)
+      size = size + sizes[name]
     end
   end
-  if usage_by_host[host] then usage_by_host[host].rows, usage_by_host[host].size = rows, size end
+  local usage = usage_by_host[host]
+  if usage then
+    usage.rows, usage.size, usage.sizes = rows, size, sizes
+    usage.is_measured, usage.waiting_since = true, nil
+  end
   if fields[3] ~= int(rows) or fields[4] ~= int(size) then call('HSET', key, 'rows', int(rows), 'size', int(size)) end
 end
 
@@ -320,6 +363,14 @@ local function tend(_, args)
     call('HSET', TOTALS, 'refused', int(refused + counters.refused), 'late', counters.last_rejection)
   end
   local n = 0
+  -- A host whose batch waits for its measurement goes first, because after a failover all hosts are queued.
+  for host in pairs(to_measure) do
+    if n < MAX_QUEUED_MEASUREMENTS and usage_by_host[host] and usage_by_host[host].waiting_since then
+      n = n + 1
+      measure(host)
+      to_measure[host] = nil
+    end
+  end
   for host in pairs(to_measure) do
     n = n + 1
     if n > MAX_QUEUED_MEASUREMENTS then break end

@@ -28,6 +28,7 @@
 |                          |        | address               | its source address, if it can probe
 |                          |        | rows size tables      | its usage (limits.lua)
 |                          |        | limited               | "<code> <limit> <since> <last>" of its rejections
+|                          |        | given-up table-gaps   | the tables that are and were given up, as JSON
 |                          |        | former renamed        | its previous hostname, and when that changed
 | DATA renames             | HASH   | <host>                | requested: "<new name> <since> <last try> <SHA-1>"
 | DATA owners              | HASH   | <host>                | SHA-1 of its agent's secret, or an approved prefix

@@ -100,9 +100,10 @@ local function put_sample(_, args)
   local writer = { key = agent_key(host), host = host, now = now, quotas = get_quotas(cluster, host),
     usage = load_usage(host, now) }
   local batch = { puts = 0 }
-  local code, limit, wait = find_exceeded_limit(writer, batch, #document)
+  local code, limit, wait = find_exceeded_limit(writer, batch)
   local share = writer.quotas.bytes
-  if not code and share and writer.usage.size + #document + measure_others(key, kind) > share then
+  local size = writer.usage.size - writer.usage.kept_size
+  if not code and share and size + #document + measure_others(key, kind) > share then
     -- Memory is short, and rows matter more.
     delete_samples(key, kind)
     code, limit, wait = 'bytes', share, RETRY_MS

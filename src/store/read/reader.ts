@@ -6,6 +6,12 @@ import { type DeliveryRecord, MAX_LISTED_DELIVERIES } from '../../protocol/alert
 import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../protocol/checks/baseline.ts'
 import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import {
+  explainTableGap,
+  listGivenUp,
+  parseTableGaps,
+  type TableGap,
+} from '../../protocol/core/given-up-tables.ts'
 import { parseReportedLosses } from '../../protocol/core/lost-changes.ts'
 import { parseQuotaReason } from '../../protocol/messages/quota-reasons.ts'
 import { listSilenceEntries, type Silence, toSilence } from '../../protocol/notifier/silence.ts'
@@ -26,7 +32,7 @@ import type {
 import { nameListSchema } from '../../protocol/values/schemas.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../settings/labels/schema.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { indexedTables } from '../../tables/index.ts'
+import { getTableTitle, indexedTables } from '../../tables/index.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { readControlField } from '../migrations/read.ts'
@@ -248,7 +254,12 @@ const unseenSchema = z.record(wordSchema, z.array(wordSchema).max(16))
 function parseAgentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
   const reported = parseUntrustedObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentReportedInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)
-  const unreadable = parseUnreadableTables(reported.unreadable)
+  const tableGaps = parseTableGaps(hash['given-up'], hash['table-gaps'])
+  const unreadable = addGivenUp(
+    parseUnreadableTables(reported.unreadable),
+    tableGaps,
+    Number(hash.shift ?? 0),
+  )
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
   const { unacknowledgedBatches } = reported
   const unreachableServers = reported.unreachableServers
@@ -290,7 +301,21 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...(hash.size === undefined ? {} : { bytes: Number(hash.size) }),
     ...parseQuotaState(hash.limited),
     ...(hash.lost && { losses: parseReportedLosses(hash.lost) }),
+    ...(tableGaps.length > 0 && { tableGaps }),
   }
+}
+
+/** @param shift the correction of the agent's clock, by which the times of unreadable tables go */
+function addGivenUp(
+  unreadable: AgentReportedInfo['unreadable'],
+  tableGaps: readonly TableGap[],
+  shift: number,
+): AgentReportedInfo['unreadable'] {
+  const failures = listGivenUp({ tableGaps }).map((gap) => [
+    getTableTitle(gap.table),
+    { since: gap.since - shift, read: gap.from - shift, why: explainTableGap(gap) },
+  ])
+  return failures.length === 0 ? unreadable : { ...unreadable, ...Object.fromEntries(failures) }
 }
 
 /** A poller continues from the state in the backup, so a device that is `ok` must also have responded. */
