@@ -126,6 +126,7 @@ export class Agent implements HeartbeatSource {
     return {
       version: VERSION,
       protocol: PROTOCOL_VERSION,
+      canGiveUp: true,
       systemStart: this.systemStart.time,
       agentStart: this.agentStart.time,
       stats: this.options.sample !== undefined,

@@ -7,6 +7,7 @@ import type { IpPrefix } from '../base/text/net/ip.ts'
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
 import type { UnseenSubjects } from '../protocol/agent/missing-tools.ts'
 import type { Batch } from '../protocol/core/batch.ts'
+import type { GivenUpNotice } from '../protocol/core/given-up-tables.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../protocol/read-model.ts'
 import type { DocumentKind, SampleData } from '../protocol/stats/samples.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
@@ -122,6 +123,8 @@ export interface DeliveryListener {
   requestFullSync(): void
   /** The store lacks a rejected batch, and the full sync that repairs this has to wait. */
   onFullSyncDeferred(): void
+  /** Follows each reply to a push or a heartbeat. `notice` is undefined if no table is given up. */
+  onGivenUp(notice: GivenUpNotice | undefined): void
 }
 
 export interface HeartbeatSource {

@@ -144,7 +144,8 @@ export class DevicePusher {
       if (performance.now() >= nextHeartbeat || (outbox.isHeartbeatRequested && outbox.count === 0)) {
         outbox.isHeartbeatRequested = false
         nextHeartbeat = performance.now() + HEARTBEAT_INTERVAL_MS
-        await session.sendHeartbeat(Date.now(), this.getInfo(pipeline))
+        const { givenUp } = await session.sendHeartbeat(Date.now(), this.getInfo(pipeline))
+        if (!this.isStopped) writer.onGivenUp(givenUp)
       }
       if (outbox.count > 0) {
         await this.push(session, pipeline)
@@ -163,13 +164,15 @@ export class DevicePusher {
     const batches = outbox.peek()
     const resentUpTo = this.highestSentSeq
     this.highestSentSeq = Math.max(resentUpTo, batches.at(-1)!.seq)
-    const { lastAppliedSeq } = await session.push(batches, resentUpTo).catch((error: unknown) => {
+    const { lastAppliedSeq, givenUp } = await session.push(batches, resentUpTo).catch((error: unknown) => {
       if (error instanceof RetryLaterError) this.highestSentSeq = resentUpTo
       throw error
     })
     this.highestSentSeq = Math.max(resentUpTo, lastAppliedSeq)
     if (!outbox.acknowledge(lastAppliedSeq)) throw new Error('the store has gone back')
-    if (!this.isStopped) writer.onAcknowledged(lastAppliedSeq, session.ip)
+    if (this.isStopped) return
+    writer.onAcknowledged(lastAppliedSeq, session.ip)
+    writer.onGivenUp(givenUp)
   }
 
   private createPipeline(
@@ -222,6 +225,7 @@ export class DevicePusher {
     return {
       version: VERSION,
       protocol: PROTOCOL_VERSION,
+      canGiveUp: true,
       systemStart: source.bootTime,
       // A move is not a restart.
       agentStart: this.device.configured,

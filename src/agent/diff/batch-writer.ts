@@ -1,6 +1,7 @@
 import { describeError, type Logger } from '../../base/platform/log.ts'
 import type { ChangeAges } from '../../collect/linux/core/linux-table.ts'
 import { BatchPayloadBuilder } from '../../protocol/core/batch.ts'
+import type { GivenUpNotice } from '../../protocol/core/given-up-tables.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../../protocol/read-model.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -15,6 +16,7 @@ import type {
 } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { RowDiffer } from './differ.ts'
+import { GivenUpTables, type TableSize } from './given-up-tables.ts'
 import { PacedUpdateBacklog } from './paced-update-backlog.ts'
 
 /** Samples are skipped once the spool is fuller than this, because state changes matter more. */
@@ -35,6 +37,9 @@ export class BatchWriter implements RowSink, DeliveryListener {
    * stale rows would look current. `lastSeq` is the batch that completes the table, once it is spooled.
    */
   private readonly recovering = new Map<string, { readonly failure: CollectionFailure; lastSeq?: number }>()
+  private readonly givenUp = new GivenUpTables()
+  /** The recovering tables that the store lists as given up until their full sync has arrived. */
+  private readonly resending = new Set<string>()
   /** The malformed entries that the next snapshot of a table lacks. */
   private readonly skippedByTable = new Map<string, ReadonlySet<string>>()
   /** The tables with rows that the differ rejects. */
@@ -135,6 +140,22 @@ export class BatchWriter implements RowSink, DeliveryListener {
     this.onHealthChange()
   }
 
+  onGivenUp(notice: GivenUpNotice | undefined): void {
+    const listed = notice?.tables ?? []
+    for (const name of listed) {
+      if (this.givenUp.has(name) || this.resending.has(name)) continue
+      this.log.warn(`table ${name} is not sent, because this host has reached a limit (netq show limits)`)
+      this.givenUp.add(name)
+      this.backlog.drop(name)
+      // The store reports the table as unknown, with the limit.
+      this.recovering.delete(name)
+    }
+    for (const name of this.givenUp.takeUnlisted(listed)) this.resend(name)
+    // The room does not yet allow for a table that is on its way.
+    if (!notice || this.resending.size > 0) return
+    for (const name of this.givenUp.takeFitting(notice, (table) => this.measure(table))) this.resend(name)
+  }
+
   requestFullSync(): void {
     this.isFullSyncDeferred = false
     for (const name of this.differ.tables()) this.fullSyncTables.add(name)
@@ -175,11 +196,26 @@ export class BatchWriter implements RowSink, DeliveryListener {
 
   private write({ name, isLarge }: Table, payloads: readonly string[], ageMs = 0): void {
     this.reportRejectedRows(name)
-    if (payloads.length === 0) return
+    if (payloads.length === 0 || this.givenUp.has(name)) return
     const failure = this.source?.unreadable?.[getTableTitle(name)]
     if (failure) this.recovering.set(name, { failure })
-    if (isLarge) this.backlog.add(name, payloads)
+    // Changes must not overtake the full sync of a table that was given up.
+    if (isLarge || this.resending.has(name)) this.backlog.add(name, payloads)
     else for (const payload of payloads) this.append(payload, ageMs)
+  }
+
+  /** Returns undefined while the table cannot be read, because its latest rows would pass for current. */
+  private measure(name: string): TableSize | undefined {
+    return this.source?.unreadable?.[getTableTitle(name)] ? undefined : this.differ.measure(name)
+  }
+
+  /** Sends a table that was given up in full. One that was never collected follows with its first snapshot. */
+  private resend(name: string): void {
+    if (!this.differ.tables().includes(name) && !this.measure(name)) return
+    const now = Date.now()
+    this.recovering.set(name, { failure: { since: now, read: now, why: 'it is being sent again' } })
+    this.resending.add(name)
+    this.backlog.add(name, this.differ.resend(name))
   }
 
   private reportRejectedRows(name: string): void {
@@ -208,6 +244,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
       else recovery.lastSeq = Math.min(recovery.lastSeq ?? Infinity, outbox.spool.last)
       if (deliveredSeq < (recovery.lastSeq ?? Infinity)) continue
       this.recovering.delete(name)
+      this.resending.delete(name)
       outbox.requestHeartbeat()
     }
   }

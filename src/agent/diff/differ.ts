@@ -6,6 +6,7 @@ import {
   MAX_ROW_KEY_BYTES,
 } from '../../protocol/core/batch.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
+import type { TableSize } from './given-up-tables.ts'
 
 /**
  * Turns table snapshots into batch payloads (protocol/core/batch.ts). Stores only the JSON text of each
@@ -38,6 +39,24 @@ export class RowDiffer {
     return snapshot.full()
   }
 
+  /** Returns the payloads of a full sync of a table's latest rows. */
+  resend(tableName: string): string[] {
+    const lines = new BatchPayloadBuilder()
+    lines.add(batchLineEncoders.beginSync(tableName))
+    for (const [key, text] of this.rowsByTable.get(tableName) ?? [])
+      lines.add(batchLineEncoders.syncRow(tableName, key, text))
+    lines.add(batchLineEncoders.endSync(tableName))
+    return lines.finish()
+  }
+
+  /** Measures a table's latest rows. */
+  measure(tableName: string): TableSize {
+    const rows = this.rowsByTable.get(tableName) ?? new Map<string, string>()
+    let bytes = 0
+    for (const [key, text] of rows) bytes += Buffer.byteLength(key) + Buffer.byteLength(text)
+    return { rows: rows.size, bytes }
+  }
+
   /** Returns the changes since the previous snapshot. A table's first snapshot is a full sync. */
   changes(table: Table, rows: readonly Row[]): string[] {
     const snapshot = this.beginSnapshot(table)
@@ -65,11 +84,7 @@ export class RowDiffer {
     const full = () => {
       complete()
       this.rowsByTable.set(table.name, current)
-      const lines = new BatchPayloadBuilder()
-      lines.add(batchLineEncoders.beginSync(table.name))
-      for (const [key, text] of current) lines.add(batchLineEncoders.syncRow(table.name, key, text))
-      lines.add(batchLineEncoders.endSync(table.name))
-      return lines.finish()
+      return this.resend(table.name)
     }
     return {
       add: (rows) => {

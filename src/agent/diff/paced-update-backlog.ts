@@ -26,7 +26,7 @@ interface QueuedPayload {
  */
 export class PacedUpdateBacklog {
   private readonly spool: (payload: string, ageMs: number) => void
-  private readonly queue: QueuedPayload[] = []
+  private queue: QueuedPayload[] = []
   private readonly countByTable = new Map<string, number>()
   private timer: NodeJS.Timeout | undefined
   /** Total characters queued. */
@@ -66,6 +66,14 @@ export class PacedUpdateBacklog {
   /** Releases more data if the store has nearly caught up with the spool. */
   onAcknowledged(unacknowledged: number): void {
     if (unacknowledged < MAX_UNACKNOWLEDGED_BATCHES) this.release(RELEASE_CHARS)
+  }
+
+  /** Discards the queued payloads of a table. */
+  drop(table: string): void {
+    if (!this.countByTable.delete(table)) return
+    this.queue = this.queue.filter((queued) => queued.table !== table)
+    this.size = this.queue.reduce((sum, { payload }) => sum + payload.length, 0)
+    this.release(0)
   }
 
   flush(): void {

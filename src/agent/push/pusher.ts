@@ -9,6 +9,7 @@ import { PASSIVE_LOSS_OFF } from '../../protocol/agent/monitored-addresses.ts'
 import type { Batch } from '../../protocol/core/batch.ts'
 import { formatConnectionName } from '../../protocol/core/connection-name.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../protocol/stats/samples.ts'
+import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import { createAgentDialer, type DialOptions } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -48,6 +49,8 @@ const MAX_BATCHES_PER_PUSH = 64
 const MIN_HEARTBEAT_INTERVAL_MS = 100
 /** Probe targets arrive in heartbeat replies, so heartbeats are this frequent while probing. */
 const PROBING_HEARTBEAT_INTERVAL_MS = 10_000
+/** So does the room for a table that was given up. */
+const GIVEN_UP_HEARTBEAT_INTERVAL_MS = 5000
 const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
 const MAX_THROTTLE_MS = 10_000
@@ -106,6 +109,7 @@ export class Pusher {
   private readonly abortController = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private highestSentSeq = 0
+  private hasGivenUp = false
   /** True until the store has deleted the statistics of an earlier run that had them enabled. */
   private mayHaveOldSamples: boolean
   /** Time of the next attempt while the master throttles this agent. */
@@ -258,6 +262,8 @@ export class Pusher {
     while (!this.isStopped) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
+      if (this.hasGivenUp)
+        nextHeartbeat = Math.min(nextHeartbeat, lastHeartbeat + GIVEN_UP_HEARTBEAT_INTERVAL_MS)
       // The heartbeat goes first, because the store corrects batch times by the last reported clock.
       outbox.clock.detectStep()
       if (now >= nextHeartbeat || outbox.hasClockStepped) {
@@ -285,6 +291,7 @@ export class Pusher {
           pacer.recordReply(0, performance.now() - now)
           state.update(info)
           this.acks.record(info)
+          this.noteGivenUp(info)
           if (this.throttledUntil !== undefined || this.refusals.isRefused) this.status.recordResponse()
           else this.status.reportConnected(master, this.listOtherAttempts(master))
           await this.compareClocks(session)
@@ -360,6 +367,7 @@ export class Pusher {
       this.status.recordResponse()
       this.acks.record(info)
       listener.onAcknowledged(info.lastAppliedSeq, session.ip)
+      this.noteGivenUp(info)
       state.update(info)
       if (this.throttledUntil === undefined) return
       this.throttledUntil = undefined
@@ -381,6 +389,11 @@ export class Pusher {
       this.refusals.scheduleFullSync()
       throw error
     }
+  }
+
+  private noteGivenUp({ givenUp }: ClusterInfo): void {
+    this.hasGivenUp = givenUp !== undefined
+    this.deps.listener.onGivenUp(givenUp)
   }
 
   private endRefusal(master: MasterConnection): void {

@@ -120,6 +120,28 @@ test('a poller that stops keeps its sessions and the master until its logins hav
   expect(seen).toEqual([1, 'PONG'])
 })
 
+test('a device over its limit gives up its routes, reports its links, and recovers at a higher limit', async () => {
+  const [route] = device.routes.rows
+  const rows = Array.from({ length: 20 }, (_, i) => ({ ...route, prefix: `10.0.${i}.0/24` }))
+  device.routes = { state: 'read', rows }
+  const poller = createPoller(A)
+  await handTo(poller, A)
+  const pollAt = async (limits: string) => {
+    await store.admin.call('FCALL', 'netq_tend', 0, limits)
+    poller.trigger('sw1')
+  }
+  device.links = { 'Ethernet1/1': 'down' }
+  await until('the change is stored', async () => {
+    await pollAt('rows=10')
+    return (await readLog()).includes('P link down')
+  })
+  expect(Object.keys((await readInfo()).unreadable)).toEqual(['route'])
+  await until('the routes are current', async () => {
+    await pollAt('rows=21')
+    return Object.keys((await readInfo()).unreadable).length === 0
+  })
+})
+
 test('a poller logs in, because the store requires it', async () => {
   await expect((await store.anonymous()).scard(handle.keys.hosts)).rejects.toThrow(/^NOPERM/)
   await handTo(createPoller(A), A)

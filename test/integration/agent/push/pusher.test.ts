@@ -33,6 +33,7 @@ function createPusher(host: string, beforeHeartbeat: () => object | undefined = 
     requestFullSync: () => void seen.fullSyncs++,
     onFullSyncDeferred: () => void seen.deferrals++,
     onCaughtUp: () => {},
+    onGivenUp: () => {},
     onAcknowledged: (seq) => {
       seen.acknowledged = seq
     },
