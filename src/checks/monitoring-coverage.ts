@@ -95,9 +95,11 @@ export const monitoringCoverageCheck: CheckDefinition = {
         const isFresh = snapshot.getLiveness(hostname)!.status === 'Fresh'
         // The first test reports a device that cannot be polled at all.
         if (!isFresh && snapshot.isPolled(hostname)) return { checked: 0, findings }
-        for (const { table, reason, since } of snapshot.listUnreadableTables(hostname)) {
+        for (const { table, reason, since, isGivenUp } of snapshot.listUnreadableTables(hostname)) {
           const problem = reason === AWAITING_FIRST_POLL ? { unknown: reason } : `cannot be read: ${reason}`
-          findings.push({ ...toFinding(problem, { table }), since, ...diagnoseMissingTool(table, reason) })
+          // The alert about the node's limit names all tables that it has given up.
+          const parts = isGivenUp ? { listParts: () => [] } : diagnoseMissingTool(table, reason)
+          findings.push({ ...toFinding(problem, { table }), since, ...parts })
         }
         for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname))) {
           const gap = `${pluralize(rows, 'row')} not collected`

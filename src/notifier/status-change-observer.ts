@@ -7,6 +7,7 @@ import {
 } from '../protocol/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import type { ServerHost } from '../protocol/cluster/server-host.ts'
+import { listGivenUp } from '../protocol/core/given-up-tables.ts'
 import { isRecent } from '../protocol/core/recency.ts'
 import { SERVER_LIST_KEY, type ServerListRow } from '../protocol/events/server-list-events.ts'
 import {
@@ -14,18 +15,14 @@ import {
   LOST_CHANGES_KEY,
   UNREADABLE_TABLE_KEY_PREFIX,
 } from '../protocol/events/system-events.ts'
-import {
-  QUOTA_VIOLATION_TTL_MS,
-  type QuotaViolation,
-  quotaReasons,
-} from '../protocol/messages/quota-reasons.ts'
+import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../protocol/messages/quota-reasons.ts'
 import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../protocol/poller/poll-status.ts'
 import type { AgentRecord, PendingAgent, StoreHealth } from '../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../settings/enrollment/schema.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
-import { findTable } from '../tables/index.ts'
+import { findTable, getTableTitle } from '../tables/index.ts'
 import { type AuditForwardingState, observeAuditForwarding } from './audit-observer.ts'
 import { observeDevice, PollerObserver } from './device-observer.ts'
 import { ServerChange } from './server-change.ts'
@@ -45,6 +42,7 @@ export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly
   readonly since: number
   readonly reason: string
   readonly isPolled?: true
+  readonly isGivenUp?: true
 }[]
 
 /** The state that the master's notifier sees in one poll. Times are milliseconds since the epoch. */
@@ -113,11 +111,12 @@ export class StatusChangeObserver {
       else if (!isAwaited) put('agent', agent.hostname, agent.hostname, { status: liveness.status })
     }
     for (const { table, host, key, row } of polled) put(table, host, key, row)
-    for (const { hostname, limited, losses } of snapshot.agents) {
+    for (const agent of snapshot.agents) {
+      const { hostname, losses } = agent
       if (losses)
         put('agent', hostname, LOST_CHANGES_KEY, markLoss(losses.at(-1), hostname, snapshot, change))
       const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
-      const row = toLimitRow(limited, snapshot.now, previous)
+      const row = toLimitRow(agent, snapshot.now, previous)
       if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)
     }
     for (const entry of this.findCollectionChanges(snapshot, observed))
@@ -181,9 +180,9 @@ export class StatusChangeObserver {
         .filter((agent) => this.getAgentStatus(agent, snapshot.health, snapshot.now).status === 'Fresh')
         .map(({ hostname }) => hostname),
     )
-    // Skip unresponsive hosts, which are already reported as such.
+    // Skip unresponsive hosts and given-up tables, which are already reported as such.
     const failures = unreadable
-      .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
+      .filter(({ table, hostname, isGivenUp }) => findTable(table) && fresh.has(hostname) && !isGivenUp)
       .filter(
         ({ table, since, reason, isPolled }) =>
           snapshot.now - since >= getUnreadableHoldMs(table, isPolled) && reason !== AWAITING_FIRST_POLL,
@@ -312,11 +311,19 @@ function toHostListRow(activeState: 'asked' | 'held', hosts: readonly string[], 
 }
 
 /** Returns a host's quota state, or undefined if it has never reached a limit. */
-function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?: ObservedRow) {
+function toLimitRow(agent: AgentRecord, now: number, previous?: ObservedRow) {
+  const { limited } = agent
+  const givenUp = listGivenUp(agent)
+  if (givenUp[0]) {
+    const tables = [...new Set(givenUp.map(({ table }) => getTableTitle(table)))].join(', ')
+    // A share of the store's memory changes all the time.
+    if (previous?.tables === tables) return previous
+    return { state: 'limited', why: quotaReasons.format(givenUp[0].limitation), tables }
+  }
   const isLimited = limited !== undefined && isRecent(limited.last, now, QUOTA_VIOLATION_TTL_MS)
   if (!isLimited) return previous && { state: 'free' }
   // The limit that was hit can change with every batch, so keep the first reason.
-  if (previous?.state === 'limited') return previous
+  if (previous?.state === 'limited' && previous.tables === undefined) return previous
   return { state: 'limited', why: quotaReasons.format(limited.limitation) }
 }
 

@@ -1,3 +1,4 @@
+import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
 import { isRecent } from '../../protocol/core/recency.ts'
 import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../protocol/messages/quota-reasons.ts'
 import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
@@ -152,8 +153,12 @@ const findMaxCount = (counts: readonly number[]): number => counts.reduce((max, 
 /** Includes every host limit, even at zero, so that alerts can be defined in advance. */
 function countLimited(agents: readonly AgentRecord[], now: number): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(PER_HOST_QUOTA_CODES.map((code) => [code, 0]))
-  for (const { limited } of agents)
-    if (limited && isRecent(limited.last, now, QUOTA_VIOLATION_TTL_MS)) counts[limited.limitation.code]! += 1
+  for (const agent of agents) {
+    const { limited } = agent
+    const limit =
+      limited && isRecent(limited.last, now, QUOTA_VIOLATION_TTL_MS) ? limited : listGivenUp(agent)[0]
+    if (limit) counts[limit.limitation.code]! += 1
+  }
   return counts
 }
 

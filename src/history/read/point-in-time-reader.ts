@@ -57,12 +57,21 @@ export class PointInTimeReader implements StoreReader {
     const agents: AgentRecord[] = []
     const pruned = readPrunedHistory(this.db, this.at)
     const corruptByHost = Map.groupBy(this.db.metadata.readCorruptRangesAt(this.at), ({ host }) => host)
+    const lossesByHost = Map.groupBy(readLosses(this.db, this.at, this.at), ({ hostname }) => hostname)
     const isRequested = (hostname: string) => hostname !== CLUSTER_STATUS_PSEUDO_HOST && matches(hostname)
     for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
       const { info, ...agent } = JSON.parse(record) as RecordedAgentStatus
       const corrupt = (corruptByHost.get(hostname) ?? []).map((range) => toUnreadableEntry(range, agent.skew))
       const prunedTables = toUnreadableTables(pruned, hostname, this.at)
-      const unreadable = { ...info.unreadable, ...Object.fromEntries(corrupt), ...prunedTables }
+      // The status is recorded later than a table is given up.
+      const givenUp = (lossesByHost.get(hostname) ?? []).flatMap(({ table, from, reason }) =>
+        table ? [[table, { since: from - agent.skew, read: from - agent.skew, why: reason }] as const] : [],
+      )
+      const unreadable = {
+        ...info.unreadable,
+        ...Object.fromEntries([...givenUp, ...corrupt]),
+        ...prunedTables,
+      }
       const extra = Object.keys(unreadable).length > 0 ? { unreadable } : {}
       agents.push({
         hostname,
@@ -119,7 +128,7 @@ export class PointInTimeReader implements StoreReader {
     const cluster = this.db.agents.readAt(CLUSTER_STATUS_PSEUDO_HOST, this.at)
     const { writableSince } = cluster ? (JSON.parse(cluster) as RecordedClusterStatus) : { writableSince: 0 }
     const gap = this.db.metadata.readGaps().find(({ from, until }) => from < this.at && this.at < until)
-    const losses = readLosses(this.db, this.at, this.at)
+    const losses = readLosses(this.db, this.at, this.at).filter(({ table }) => table === undefined)
     return {
       markerTime: Math.min(this.at, this.db.metadata.readCheckpoint()?.until ?? 0),
       writableSince,

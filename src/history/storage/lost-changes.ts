@@ -1,5 +1,7 @@
+import { explainTableGap } from '../../protocol/core/given-up-tables.ts'
 import { type ChangeLoss, OPEN_LOSS_END, type ReportedLoss } from '../../protocol/core/lost-changes.ts'
 import type { AgentRecord } from '../../protocol/read-model.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import type { HistoryDb } from './history-db.ts'
 
 /*
@@ -10,7 +12,7 @@ import type { HistoryDb } from './history-db.ts'
 /** The store is read after the log, so its times may be later than the history's end by this much. */
 const MAX_LEAD_MS = 60_000
 
-const toLossId = (hostname: string, reportedAt: number) => `${hostname} ${reportedAt}`
+const toLossId = (hostname: string, reportedAt: number, table = '') => `${hostname} ${reportedAt} ${table}`
 
 /** @param exceptMs the time of a record that is about to be replaced */
 function readAllLosses(db: HistoryDb, exceptMs = -1): Map<string, ChangeLoss> {
@@ -21,7 +23,7 @@ function readAllLosses(db: HistoryDb, exceptMs = -1): Map<string, ChangeLoss> {
   const losses = records.flatMap(
     ({ record }) => (JSON.parse(String(record)) as { losses: ChangeLoss[] }).losses,
   )
-  return new Map(losses.map((loss) => [toLossId(loss.hostname, loss.reportedAt), loss]))
+  return new Map(losses.map((loss) => [toLossId(loss.hostname, loss.reportedAt, loss.table), loss]))
 }
 
 /** Returns the losses that overlap a time range, however much later they were reported. Newest first. */
@@ -40,14 +42,16 @@ export function findUnrecordedLosses(
   const recorded = readAllLosses(db, now)
   const changed: ChangeLoss[] = []
   const isFuture = (ms: number) => ms > now + MAX_LEAD_MS
-  for (const { hostname, initialized, losses = [] } of agents)
-    for (const loss of losses) {
-      const { reportedAt, reason, repairedAt } = loss
-      const known = recorded.get(toLossId(hostname, reportedAt))
-      recorded.delete(toLossId(hostname, reportedAt))
+  for (const agent of agents)
+    for (const loss of listLosses(agent)) {
+      const { hostname, initialized } = agent
+      const { reportedAt, reason, repairedAt, table } = loss
+      const known = recorded.get(toLossId(hostname, reportedAt, table))
+      recorded.delete(toLossId(hostname, reportedAt, table))
       const knownEnd = known?.until ?? OPEN_LOSS_END
       // A master of release 0.3.0 records only the start of a full sync.
-      const end = repairedAt ?? (initialized > reportedAt ? Math.min(initialized, knownEnd) : OPEN_LOSS_END)
+      const hasSynced = table === undefined && initialized > reportedAt
+      const end = repairedAt ?? (hasSynced ? Math.min(initialized, knownEnd) : OPEN_LOSS_END)
       // The estimate stays when the clock has reached the wrong time.
       const isEndEstimated =
         end !== OPEN_LOSS_END && (known?.isEndEstimated || isFuture(end) || end < reportedAt)
@@ -55,11 +59,33 @@ export function findUnrecordedLosses(
       const start = known?.from ?? findStart(db, hostname, loss)
       const from = isEndEstimated || isFuture(start) ? Math.min(start, now, until - 1) : start
       if (until === known?.until && from === known.from) continue
-      changed.push({ hostname, from, until, ...(isEndEstimated && { isEndEstimated }), reportedAt, reason })
+      changed.push({
+        hostname,
+        ...(table && { table }),
+        from,
+        until,
+        ...(isEndEstimated && { isEndEstimated }),
+        reportedAt,
+        reason,
+      })
     }
   // A decommission or a restore can remove a loss before its repair.
   const abandoned = [...recorded.values()].filter(({ until }) => isFuture(until))
   return [...changed, ...abandoned.map((loss) => ({ ...loss, from: Math.min(loss.from, now), until: now }))]
+}
+
+/** Tables that share a title and were given up together are one loss, which lasts until the last is back. */
+function listLosses({ losses = [], tableGaps = [] }: AgentRecord): (ReportedLoss & { table?: string })[] {
+  const byEnd = tableGaps.toSorted(
+    (a, b) => (a.repairedAt ?? OPEN_LOSS_END) - (b.repairedAt ?? OPEN_LOSS_END),
+  )
+  const ofTables = byEnd.map((gap) => {
+    const { from, since, repairedAt } = gap
+    const table = getTableTitle(gap.table)
+    const loss = { table, from, reportedAt: since, repairedAt, reason: explainTableGap(gap) }
+    return [`${since} ${table}`, loss] as const
+  })
+  return [...losses, ...new Map(ofTables).values()]
 }
 
 /** A restore or a decommission removes batches from the store, but not from a history that has seen them. */

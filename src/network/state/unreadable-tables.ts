@@ -1,12 +1,13 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { describeUnseenSubject } from '../../protocol/agent/missing-tools.ts'
+import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
 import {
   type AgentRecord,
   isNotCollectedYet,
   NOT_COLLECTED_YET,
   type StoreHealth,
 } from '../../protocol/read-model.ts'
-import { findTable } from '../../tables/index.ts'
+import { findTable, getTableTitle } from '../../tables/index.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 
 /** A table that a host's agent cannot collect. Times are in ms since the epoch, in server time. */
@@ -21,6 +22,8 @@ export interface UnreadableTable {
   /** True if there are no rows because the history for that time has been pruned. */
   readonly isPruned: boolean
   readonly isPolled?: true
+  /** Set if the host has given up the table at a limit. Undefined in history. */
+  readonly isGivenUp?: true
 }
 
 /** Lists the tables that the agents cannot collect, oldest failure first, optionally for one table only. */
@@ -35,11 +38,15 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
         reason: forgotten ? why : toReason(why),
         isPruned: forgotten,
         ...(agent.info.device && { isPolled: true as const }),
+        ...(hasGivenUp(agent, name) && { isGivenUp: true as const }),
       })),
     )
     .filter((entry) => table === undefined || entry.table === table)
     .sort((a, b) => a.since - b.since)
 }
+
+const hasGivenUp = (agent: AgentRecord, title: string): boolean =>
+  listGivenUp(agent).some(({ table }) => getTableTitle(table) === title)
 
 const toReason = (why: string): string =>
   isNotCollectedYet(why) ? NOT_COLLECTED_YET : truncatePrintable(why)

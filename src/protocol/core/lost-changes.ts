@@ -22,6 +22,8 @@ export type ReportedLoss = z.infer<typeof reportedLossSchema>
 /** A period, [from, until) in epoch milliseconds, in which the history lacks changes of a host. */
 export interface ChangeLoss {
   readonly hostname: string
+  /** The title of the one table that was given up. Undefined if any table may lack changes. */
+  readonly table?: string
   readonly from: number
   /** OPEN_LOSS_END until a full sync has restored the state. */
   readonly until: number

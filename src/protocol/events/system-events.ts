@@ -112,7 +112,7 @@ export const FORMER_NAME_KEY = 'former name'
  * | `device login` | {state: 'refused', 'accepted' or 'unknown', reason} |
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `former name` | {name, at: ms since the epoch} |
- * | `limit reached` | {state: 'limited' or 'free', why} |
+ * | `limit reached` | {state: 'limited' or 'free', why, tables: those that are given up, if any} |
  * | `lost changes` | ReportedLoss (core/lost-changes.ts) |
  */
 export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
@@ -164,9 +164,22 @@ function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft |
   const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
   const wasLimited = formatFieldForEvent(before, 'state') === 'limited'
   const isLimited = formatFieldForEvent(after, 'state') === 'limited'
-  if (wasLimited === isLimited) return undefined
-  if (!isLimited)
-    return buildEvent('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
+  const formerTables = formatFieldForEvent(before, 'tables')
+  const tables = formatFieldForEvent(after, 'tables')
+  if (wasLimited === isLimited && formerTables === tables) return undefined
+  if (!isLimited) {
+    const effect = formerTables
+      ? `it reports ${formerTables} again`
+      : 'the agent is sending its spooled changes'
+    return buildEvent('INFO', `is below its limits again; ${effect}`, true)
+  }
+  if (tables) {
+    const noun = tables.includes(',') ? 'tables' : 'table'
+    return buildEvent(
+      'ERROR',
+      `gave up ${noun} ${tables}${formatDetail(after, 'why')}; its other tables stay current`,
+    )
+  }
   const text = `nothing more is taken of it${formatDetail(after, 'why')}`
   return buildEvent('ERROR', `${text}; updates are rejected and spooled on the agent`)
 }

@@ -132,9 +132,14 @@ export const queryWarnings = defineCatalog({
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are timestamped at the end of the gap.`,
   ),
   'changes-lost': defineMessage(
-    hostSample({ from: timestamp, until: optionalField(timestamp), why: safeTextSchema }),
+    hostSample({
+      table: optionalField(safeNameSchema),
+      from: timestamp,
+      until: optionalField(timestamp),
+      why: safeTextSchema,
+    }),
     (f) =>
-      `LOST: changes are missing, and the state of that time is unknown, for ${formatHosts(f, ({ from, until, why }) => `from ${from} to ${until ?? 'now'}: ${why}`)}.`,
+      `LOST: changes are missing, and the state of that time is unknown, for ${formatHosts(f, ({ table, from, until, why }) => `${table === undefined ? '' : `table ${toPrintable(table)} `}from ${from} to ${until ?? 'now'}: ${why}`)}.`,
   ),
   'replay-stopped': defineMessage(
     { time: timestamp },
@@ -399,6 +404,11 @@ export const queryWarnings = defineCatalog({
     { hostname: safeNameSchema, seconds: numberFactSchema, why: quotaReasons.schema },
     (f) =>
       `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq show limits`,
+  ),
+  'given-up': defineMessage(
+    { hostname: safeNameSchema, table: safeNameSchema, seconds: numberFactSchema, why: quotaReasons.schema },
+    (f) =>
+      `LIMITED: ${toPrintable(f.hostname)} gave up table ${toPrintable(f.table)} ${formatSeconds(f.seconds)} ago: ${quotaReasons.format(f.why)}. The table is unknown until it fits again. To see the limits: netq show limits`,
   ),
   'more-limited': defineMessage(
     { hosts: numberFactSchema },

@@ -11,7 +11,7 @@ import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../protocol/messages/query-warnings.ts'
 import { builtinQueries } from '../../protocol/query/specs.ts'
-import { buildLossWarnings, buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
+import { buildLossWarnings, buildReplicaWarnings, selectLosses } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
@@ -144,11 +144,12 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   )
   const earlierWarnings = await readStaleAgentWarnings({ store: before, to: range.from }, tables, matchesHost)
   const time = formatIsoSeconds(range.from)
+  const losses = selectLosses(available.losses, tables)
   const warnings = [
     queryWarnings.create('differences', toRangeMessageDetails({ ...range, server: available.server })),
     ...buildHostNameWarnings(params, available.hosts),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
-    ...buildLossWarnings(available.losses, matchesHost),
+    ...buildLossWarnings(losses, matchesHost),
     ...buildRetentionWarnings(available, tables, matchesHost),
     ...(hosts.length > 0
       ? []
@@ -161,7 +162,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   ]
   const hasHosts = hosts.length > 0 || params.hostname === undefined
   // A loss between the two times leaves both states intact.
-  const isEndLost = available.losses.some(
+  const isEndLost = losses.some(
     ({ hostname, from, until }) => matchesHost(hostname) && (from <= range.from || until > range.to),
   )
   const isCertain = warnings.every(({ code }) =>

@@ -14,7 +14,11 @@ import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { ApiError, apiErrors } from '../../protocol/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
-import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import {
+  buildLossWarnings,
+  buildStalenessWarnings,
+  selectLosses,
+} from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import {
@@ -171,7 +175,7 @@ export function resolveChangeRange(
     : queryWarnings.create('changes', toRangeMessageDetails(available))
   const pruned = buildRetentionWarnings(available, tables, createHostFilter(params))
   const gaps = available.warnings.filter(({ code }) => code !== 'changes-lost')
-  const lost = buildLossWarnings(available.losses, createHostFilter(params))
+  const lost = buildLossWarnings(selectLosses(available.losses, tables), createHostFilter(params))
   return { range: available, warnings: [heading, ...gaps, ...lost, ...pruned] }
 }
 

@@ -5,12 +5,14 @@ import {
   isPolled,
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
+import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../protocol/messages/quota-reasons.ts'
 import type { ApprovalRequest } from '../../protocol/query/node-records.ts'
 import type { AgentRecord, PendingAgent, StoreHealth } from '../../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */
@@ -72,21 +74,22 @@ export function getActiveQuota({ limited }: AgentRecord, now: number): AgentReco
   return limited && now - limited.last < QUOTA_VIOLATION_TTL_MS ? limited : undefined
 }
 
-/** Warns about hosts whose updates are being rejected, and about new agents that were told to retry later. */
+/** Warns about hosts that are at a limit, and about new agents that were told to retry later. */
 export function buildQuotaWarnings(
   agents: readonly AgentRecord[],
   { late }: StoreHealth,
   now: number,
 ): QueryWarning[] {
   const limitedHosts = agents.flatMap((agent) => {
-    const limited = getActiveQuota(agent, now)
-    return limited ? [{ hostname: agent.hostname, ...limited }] : []
+    const limit = getActiveQuota(agent, now) ?? listGivenUp(agent)[0]
+    return limit ? [{ hostname: agent.hostname, limit }] : []
   })
-  const result: QueryWarning[] = limitedHosts
-    .slice(0, MAX_LISTED_HOSTS)
-    .map(({ hostname, limitation, since }) =>
-      queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
-    )
+  const result = limitedHosts.slice(0, MAX_LISTED_HOSTS).map(({ hostname, limit }): QueryWarning => {
+    const facts = { hostname, seconds: (now - limit.since) / 1000, why: limit.limitation }
+    return 'table' in limit
+      ? queryWarnings.create('given-up', { ...facts, table: getTableTitle(limit.table) })
+      : queryWarnings.create('limited', facts)
+  })
   if (limitedHosts.length > MAX_LISTED_HOSTS)
     result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_HOSTS }))
   if (late && now - late.last < QUOTA_VIOLATION_TTL_MS)
@@ -98,7 +101,8 @@ export function buildQuotaWarnings(
 
 /** Returns null if no quota is reached. Timestamps in the JSON are in seconds since the epoch. */
 export function toQuotaViolationJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
-  const limited = getActiveQuota(agent, now)
+  const [givenUp] = listGivenUp(agent)
+  const limited = getActiveQuota(agent, now) ?? (givenUp && { ...givenUp, last: agent.seen })
   if (!limited) return null
   const { limitation, since, last } = limited
   return { ...quotaReasons.toMessage(limitation), since: since / 1000, last: last / 1000 }

@@ -7,7 +7,7 @@ import { ApiError } from '../../protocol/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import type { SampleTimeRange } from '../../stats/sample-archive.ts'
 import type { StatsStore } from '../../stats/store.ts'
-import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
+import { buildLossWarnings, selectLosses } from '../../store/read/replica-staleness.ts'
 import type { QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
@@ -67,7 +67,7 @@ export function readLossWarnings(
 ): QueryWarning[] {
   try {
     const losses = readLosses(history.readUsage(now).file, from, to - 1)
-    return buildLossWarnings(losses, (hostname) => hostnames.includes(hostname))
+    return buildLossWarnings(selectLosses(losses, []), (hostname) => hostnames.includes(hostname))
   } catch (error) {
     if (isProgrammingError(error)) throw error
     return []

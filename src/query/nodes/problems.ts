@@ -3,7 +3,7 @@
 import { formatAge } from '../../base/text/format/duration.ts'
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { type AgentLiveness, hasClockSkew, isPolled } from '../../network/state/agent-liveness.ts'
-import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { quotaReasons } from '../../protocol/messages/quota-reasons.ts'
 import type { DeviceState } from '../../protocol/poller/device-state.ts'
 import type { ApprovalRequest, NodeProblem } from '../../protocol/query/node-records.ts'
@@ -104,6 +104,12 @@ export function listQuotaProblems(agent: AgentRecord, now: number): NodeProblem[
   ]
 }
 
+function adviseOnFailure({ isGivenUp, isPolled }: UnreadableTable): string {
+  if (isGivenUp) return 'Remove the excess rows on the node, or raise the limit.'
+  if (isPolled) return 'Check what the credential may read on the device.'
+  return 'Fix the program that it names. If you removed that on purpose, restart the agent.'
+}
+
 export function listCollectionProblems(agent: AgentRecord): NodeProblem[] {
   const failures = listUnreadableTables([agent])
   const [first] = failures
@@ -115,11 +121,7 @@ export function listCollectionProblems(agent: AgentRecord): NodeProblem[] {
       level: 'warning',
       title: 'Incomplete data',
       reason: toSentence(`cannot read ${tables}: ${first.reason}`),
-      ...advise(
-        first.isPolled
-          ? 'Check what the credential may read on the device.'
-          : 'Fix the program that it names. If you removed that on purpose, restart the agent.',
-      ),
+      ...advise(adviseOnFailure(first)),
     },
   ]
 }

@@ -4,6 +4,8 @@ import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../protocol/core/h
 import { type ChangeLoss, OPEN_LOSS_END } from '../../protocol/core/lost-changes.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import type { StoreHealth } from '../../protocol/read-model.ts'
+import type { Table } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past' | 'isDrill'>
 
@@ -29,6 +31,12 @@ export function buildReplicaWarnings(
   ]
 }
 
+/** Omits the losses that are confined to a table other than these. */
+export function selectLosses(losses: readonly ChangeLoss[], tables: readonly Table[]): ChangeLoss[] {
+  const titles = tables.map(({ name }) => getTableTitle(name))
+  return losses.filter(({ table }) => table === undefined || titles.includes(table))
+}
+
 /** Builds the warning, if any, that changes of the matching hosts were lost. */
 export function buildLossWarnings(
   losses: readonly ChangeLoss[],
@@ -36,8 +44,9 @@ export function buildLossWarnings(
 ): QueryWarning[] {
   const matching = losses.filter(({ hostname }) => matchesHost(hostname))
   if (matching.length === 0) return []
-  const hosts = matching.slice(0, MAX_LISTED_LOSSES).map(({ hostname, from, until, reason }) => ({
+  const hosts = matching.slice(0, MAX_LISTED_LOSSES).map(({ hostname, table, from, until, reason }) => ({
     hostname,
+    ...(table !== undefined && { table }),
     from: new Date(from).toISOString(),
     ...(until !== OPEN_LOSS_END && { until: new Date(until).toISOString() }),
     why: truncatePrintable(reason),

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { isLasting } from '../../../src/alerts/event-conditions.ts'
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
+import { PointInTimeReader } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { findUnrecordedLosses, readLosses } from '../../../src/history/storage/lost-changes.ts'
 import { StatusChangeObserver } from '../../../src/notifier/status-change-observer.ts'
@@ -16,6 +17,8 @@ import { isReplacedByAlerts } from '../../../src/protocol/events/alert-event.ts'
 import { changeToEvent } from '../../../src/protocol/events/events.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
+import { selectLosses } from '../../../src/store/read/replica-staleness.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
 import { AGENT_SECRET } from '../../support/acceptance.ts'
 import { encodeHeartbeat } from '../../support/heartbeat.ts'
 import { backfillFrom } from '../../support/history/backfill.ts'
@@ -107,6 +110,36 @@ test('a loss lasts from when the host was last complete until its full sync', as
   const repaired = await markTime()
   await catchUp()
   expect([idle, away, unrepaired, repaired].map(isLostAt)).toEqual([false, true, true, false])
+})
+
+test('a table that was given up is a gap of that table alone, until its own full sync', async () => {
+  const { db, catchUp } = createHistory()
+  const tend = () => store.admin.call('FCALL', 'netq_tend', 0, 'rows=2')
+  await network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), encodeHeartbeat({ canGiveUp: true }))
+  await tend()
+  await catchUp()
+  const before = await markTime()
+  await push(batchLineEncoders.put('link', 'swp1', '{"interface":"swp1","mtu":1}'))
+  await tend()
+  await push(['a', 'b', 'c'].map((key) => batchLineEncoders.put('route', key, '{}')).join('\n'))
+  const unrecorded = await markTime()
+  await pushFullSync()
+  await catchUp()
+  const recorded = await markTime()
+  await push(`${batchLineEncoders.beginSync('route')}\n${batchLineEncoders.endSync('route')}`)
+  await catchUp()
+  const after = await markTime()
+  const listUnknown = async (at: number) => {
+    const reader = new PointInTimeReader(db, at)
+    expect((await reader.health()).past?.losses).toBeUndefined()
+    return Object.keys((await reader.agents())[0]!.info.unreadable ?? {})
+  }
+  const unknown = await Promise.all([before, unrecorded, recorded, after].map(listUnknown))
+  expect(unknown).toEqual([[], ['route'], ['route'], []])
+  const losses = readLosses(db, before, after)
+  expect(losses).toMatchObject([{ hostname: 'leaf01', table: 'route' }])
+  expect(losses[0]!.until).toBeGreaterThan(recorded)
+  expect(selectLosses(losses, [linkTable])).toEqual([])
 })
 
 test.each([

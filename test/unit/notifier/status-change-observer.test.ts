@@ -112,6 +112,23 @@ describe('StatusChangeObserver', () => {
     expect(of(61)).toEqual(['limit reached {"state":"free"}'])
   })
 
+  test('records the tables that a host has given up in one row, and not as unreadable', () => {
+    const poll = createPoller()
+    const since = NOW - 300 * SECOND
+    const limitation = { code: 'rows', facts: { limit: 9 } } as const
+    const of = (...tables: string[]) => {
+      const tableGaps = tables.map((table) => ({ table, limitation, from: since, since }))
+      const unreadable = Object.fromEntries(tables.map((table) => [table, { since, why: 'given up' }]))
+      const rows = poll({ agents: [agent('leaf01', { tableGaps }, { unreadable })] })
+      return rows.filter((row) => /^(limit|unreadable)/.test(row))
+    }
+    const why = '"why":"it has reached the per-host limit of 9 rows"'
+    expect(of('route')).toEqual([`limit reached {"state":"limited",${why},"tables":"route"}`])
+    expect(of('route')).toEqual([])
+    expect(of('route', 'mac')).toEqual([`limit reached {"state":"limited",${why},"tables":"route, mac"}`])
+    expect(of()).toEqual(['limit reached {"state":"free"}'])
+  })
+
   test.each([
     ['route', 65, 0],
     ['route', 121, 1],

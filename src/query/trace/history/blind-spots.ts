@@ -93,8 +93,10 @@ export class BlindSpots {
     for (const { host, since } of file.metadata.readHostCutoffs()) this.spots.get(host)?.push(toPruned(since))
     for (const { host, table, ...range } of file.metadata.readCorruptRanges())
       this.spots.get(host)?.push({ ...range, table: getTableTitle(table), why: 'its history is corrupt' })
-    for (const { hostname, from, until } of losses)
-      this.spots.get(hostname)?.push({ from, until, why: 'its changes were lost' })
+    for (const { hostname, table, from, until, reason } of losses) {
+      const cause = table === undefined ? { why: 'its changes were lost' } : { table, why: reason }
+      this.spots.get(hostname)?.push({ from, until, ...cause })
+    }
   }
 
   /** @param polls times at which the servers are known to have watched the agents, in order */

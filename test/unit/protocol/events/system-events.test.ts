@@ -74,6 +74,18 @@ describe('limit events', () => {
       free,
       'INFO AGENT: ts01: is below its limits again; the agent is sending its spooled changes (over)',
     ],
+    [
+      'a second table is given up',
+      { ...limited, tables: 'route' },
+      { ...limited, tables: 'route, mac' },
+      'ERROR AGENT: ts01: gave up tables route, mac: it has reached the per-host limit of 9 rows; its other tables stay current',
+    ],
+    [
+      'a table is back',
+      { ...limited, tables: 'route' },
+      free,
+      'INFO AGENT: ts01: is below its limits again; it reports route again (over)',
+    ],
     ['no limit was reached', undefined, free, undefined],
   ])('%s', (_, before, after, expected) => {
     expect(formatEvent(toAgentEvent(createChange('limit reached', before, after)))).toBe(expected)
