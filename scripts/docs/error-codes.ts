@@ -135,7 +135,8 @@ export function renderErrorCodesPage(): string {
     renderCatalog(securityFindings),
     '## Limits',
     prose(`The store rejects the updates of a host for these reasons. The agent keeps the updates in its spool
-      and retries. See [limits](../operations/limits.md).`),
+      and retries. At a limit of rows or memory, the host gives up its largest table instead. See
+      [limits](../operations/limits.md).`),
     renderCatalog(quotaReasons),
     '## Trace',
     'A path of a [trace](../guides/trace.md) ends in a drop for one of these reasons:',

@@ -56,7 +56,7 @@ const HELP = {
     'Number of batches that the store has not acknowledged, on all agents that report it, as of their last heartbeats.',
   agents_unacknowledged_batches_max: 'Largest number of unacknowledged batches on a single agent.',
   agents_backlog_unknown: 'Number of agents that do not report their unacknowledged batches.',
-  agents_limited: 'Number of agents whose updates are being rejected, by the limit reached.',
+  agents_limited: 'Number of agents that are rejected or have given up a table, by the limit reached.',
   channels_unreachable: 'Number of channels with an overdue notification that no server can deliver.',
   channels_handed_over: 'Number of channels to which a replica delivers in place of the master.',
   hellos_refused_total: 'Total number of handshakes from new hosts that were deferred by a limit.',

@@ -248,7 +248,7 @@ const AGENT_STATUS_CODES = ['rotten', 'waiting', 'device-stale', 'not-provided']
 /** These concern single hosts, so the results for the rest of the network hold. */
 const HOST_WARNING_CODES = [
   ...['unreadable', 'more-unreadable', 'left-out', 'no-rows', 'limited', 'more-limited', 'hellos-late'],
-  ...['name-asked-for', 'more-names-asked-for', 'new-hosts-wait'],
+  ...['given-up', 'name-asked-for', 'more-names-asked-for', 'new-hosts-wait'],
 ]
 
 /** Keeps one warning of each code, because the responses repeat a warning with different ages. */

@@ -102,7 +102,10 @@ test('a node over its row limit gives up a table, which one alert names until th
   )
   expect((await listMessages()).filter(({ message }) => /gave (it )?up/.test(message))).toHaveLength(1)
   await run('set limit rows default')
-  await until('the table is current', async () => !/UNREADABLE/.test((await run('load1 show interfaces')).err))
+  await until(
+    'the table is current',
+    async () => !/UNREADABLE/.test((await run('load1 show interfaces')).err),
+  )
   await until('the history has the gap', async () =>
     /^LOST: .* load1 \(table link from \S+ to 2/m.test((await run('load1 show interfaces changes')).err),
   )

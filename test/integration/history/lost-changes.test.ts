@@ -115,7 +115,15 @@ test('a loss lasts from when the host was last complete until its full sync', as
 test('a table that was given up is a gap of that table alone, until its own full sync', async () => {
   const { db, catchUp } = createHistory()
   const tend = () => store.admin.call('FCALL', 'netq_tend', 0, 'rows=2')
-  await network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), encodeHeartbeat({ canGiveUp: true }))
+  await network.call(
+    'FCALL',
+    'netq_beat',
+    0,
+    'leaf01',
+    'bb',
+    Date.now(),
+    encodeHeartbeat({ canGiveUp: true }),
+  )
   await tend()
   await catchUp()
   const before = await markTime()

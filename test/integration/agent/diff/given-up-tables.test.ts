@@ -98,7 +98,9 @@ const waitForRoutes = (count: number) =>
 
 async function expectEachLinkChangeOnce(): Promise<void> {
   const readMtus = async () =>
-    (await readLog(store.admin, keys.log)).flatMap(({ text }) => /"mtu":(\d+)/.exec(text)?.[1] ?? []).map(Number)
+    (await readLog(store.admin, keys.log))
+      .flatMap(({ text }) => /"mtu":(\d+)/.exec(text)?.[1] ?? [])
+      .map(Number)
   await until('the last link change arrives', async () => (await readMtus()).includes(node.mtu))
   expect(await readMtus()).toEqual(Array.from({ length: node.mtu + 1 }, (_, i) => i))
 }

@@ -42,7 +42,10 @@ async function connect(canGiveUp = true) {
   await beat()
   const push = async (lines: readonly string[], seq = lastAppliedSeq + 1) => {
     try {
-      const reply = await session.push([{ prev: seq - 1, seq, time: Date.now(), payload: lines.join('\n') }], 0)
+      const reply = await session.push(
+        [{ prev: seq - 1, seq, time: Date.now(), payload: lines.join('\n') }],
+        0,
+      )
       lastAppliedSeq = reply.lastAppliedSeq
       return reply.givenUp?.tables.toSorted() ?? []
     } catch (error) {
