@@ -8,6 +8,7 @@ import {
   LOGIN_OBJECT,
   MISSING_TOOL_OBJECT,
 } from '../protocol/alerts/diagnosis.ts'
+import { DIRECTORY_SUBJECT } from '../protocol/values/backup-directory.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
@@ -88,6 +89,8 @@ function nameObjects(facts: Facts): string[] {
   const ports = listPorts(facts)
   if (gap) return [`gap ${gap.target} ${cutBy ?? (gap.nodes.length === 1 ? gap.nodes[0] : '')}`]
   if (object === MISSING_TOOL_OBJECT) return [`${object} ${facts.title}`]
+  // The servers notice the loss of their file server minutes apart.
+  if (object === DIRECTORY_SUBJECT) return [object]
   switch (kind) {
     case 'node-down':
     case 'silent':

@@ -8,7 +8,6 @@ import {
   describeHandover,
   isUnreachable,
 } from '../protocol/alerts/duties.ts'
-import { DIRECTORY_SUBJECT, describeDirectoryFault } from '../protocol/cluster/backup-directory.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -18,6 +17,7 @@ import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import { adviseOnChannel } from '../protocol/messages/health-reasons.ts'
 import { isRedisUnresponsive, serverStatuses } from '../protocol/messages/server-status.ts'
 import { checkSpecs } from '../protocol/query/check-specs.ts'
+import { DIRECTORY_SUBJECT, describeDirectoryFault } from '../protocol/values/backup-directory.ts'
 import { type ReportedProblem, toFinding } from './engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from './engine/types.ts'
 
@@ -138,7 +138,10 @@ const formatExpiry = (end: number, at: number) =>
 function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
   if (!backups) return [{ unknown: 'backup status not reported yet' }]
   const { every, since, onMaster, unreadable } = backups
-  if (unreadable) return [fail(DIRECTORY_SUBJECT, describeDirectoryFault(unreadable))]
+  if (unreadable) {
+    const reason = describeDirectoryFault(unreadable)
+    return [unreadable.isLasting ? fail(DIRECTORY_SUBJECT, reason) : { unknown: reason }]
+  }
   if (onMaster && role !== 'master') return []
   // A newly promoted master continues the previous master's backups.
   const schedules = (onMaster ? servers : [{ backups }]).flatMap((server) => server.backups ?? [])

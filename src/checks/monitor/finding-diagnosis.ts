@@ -8,6 +8,7 @@ import {
   type PortName,
 } from '../../protocol/alerts/diagnosis.ts'
 import { getUnreadableHoldMs } from '../../protocol/alerts/unreadable-hold.ts'
+import { DIRECTORY_SUBJECT } from '../../protocol/values/backup-directory.ts'
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { isBondType, isCabledPort, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
@@ -30,6 +31,7 @@ const DEFAULT_BGP_HOLD_TIME_MS = 240_000
 export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: NetworkState): Diagnosis {
   const { hostname, test, about, remoteVteps } = finding
   const kind = classifyKind(check, finding)
+  if (check === 'cluster' && finding.subject === DIRECTORY_SUBJECT) return { kind, object: DIRECTORY_SUBJECT }
   // The servers' certificates end together, and all of them miss a backup of the master.
   if (check === 'cluster') return { kind, signatures: [`cluster ${test} ${toSubject(check, finding)}`] }
   if (kind === 'session-down' && check === 'bgp') {

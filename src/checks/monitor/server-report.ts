@@ -1,7 +1,7 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { AFTERMATH_MS } from '../../protocol/alerts/timing.ts'
 import type { TestReport } from '../../protocol/checks/continuous-checks.ts'
-import { DIRECTORY_SUBJECT } from '../../protocol/cluster/backup-directory.ts'
+import { DIRECTORY_SUBJECT } from '../../protocol/values/backup-directory.ts'
 import type { CheckResult } from '../engine/evaluate.ts'
 
 /** A failure raises an alert after this long, which no step of an upgrade or a failover takes. */
@@ -12,9 +12,6 @@ const HOLD_MS_BY_TEST: Readonly<Record<string, number>> = {
   Clock: AFTERMATH_MS,
   Backups: 600_000,
 }
-
-/** A backup directory that hangs has no routine cause, but a file server may take a moment to fail over. */
-const DIRECTORY_HOLD_MS = 30_000
 
 /** Adapts the reports of `check cluster`, whose hosts are servers, and whose short failures are routine. */
 export class ServerReports {
@@ -36,9 +33,9 @@ export class ServerReports {
     const since = new Map(failing.map(({ key }) => [key, earlier?.get(key) ?? now]))
     this.failingSince.set(test, since)
     const holdMs = HOLD_MS_BY_TEST[test] ?? HOLD_MS
+    // A backup directory fails the check only once its server has seen the fault last.
     const conditions = failing.filter(
-      ({ key, item }) =>
-        now - since.get(key)! >= (item?.subject === DIRECTORY_SUBJECT ? DIRECTORY_HOLD_MS : holdMs),
+      ({ key, item }) => item?.subject === DIRECTORY_SUBJECT || now - since.get(key)! >= holdMs,
     )
     // A failure that seems new after a restart must not resolve the alert that it has.
     const undecided = [...result.unknown, ...failing.filter((one) => !conditions.includes(one))]

@@ -1,6 +1,5 @@
 import { selectsSeveral } from '../../base/text/net/node-selector.ts'
 import { decommissionRoute, showSecurityRoute } from '../../protocol/access/routes.ts'
-import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/cluster/backup-directory.ts'
 import { backUpRoute, showBackupsRoute } from '../../protocol/cluster/backup-routes.ts'
 import { createUnknownHealth, formatClusterHealth } from '../../protocol/cluster/health.ts'
 import {
@@ -19,6 +18,7 @@ import {
   trustServerRoute,
 } from '../../protocol/cluster/routes.ts'
 import type { RouteBody } from '../../protocol/core/route.ts'
+import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/values/backup-directory.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'
 

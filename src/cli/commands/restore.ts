@@ -1,4 +1,3 @@
-import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/cluster/backup-directory.ts'
 import {
   endDrillRoute,
   restoreDataRoute,
@@ -6,6 +5,7 @@ import {
   restoreSettingsRoute,
 } from '../../protocol/cluster/backup-routes.ts'
 import type { AdminRoute } from '../../protocol/core/route.ts'
+import { BACKUP_COMMAND_TIMEOUT_MS } from '../../protocol/values/backup-directory.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readKeyFile } from '../core/key-files.ts'
 

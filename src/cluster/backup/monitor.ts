@@ -8,6 +8,8 @@ import { BackupDirectoryError, BackupReader } from './reader.ts'
 
 const POLL_INTERVAL_MS = 60_000
 const FAILING_POLL_INTERVAL_MS = 5000
+/** A file server may take this long to fail over, counted from the first listing that failed. */
+const LASTING_FAULT_MS = 25_000
 
 export type BackupInventory = Omit<BackupListing, 'restored'>
 
@@ -18,6 +20,7 @@ export class BackupMonitor {
   names: readonly string[] = []
   private readonly paths: InstallPaths
   private readonly startedAt = performance.now()
+  private failingSince: number | undefined
   private listing: Promise<BackupInventory> | undefined
 
   constructor(paths: InstallPaths) {
@@ -47,11 +50,14 @@ export class BackupMonitor {
     }
     try {
       this.status = { ...schedule, ...this.summarize(await this.list()) }
+      this.failingSince = undefined
       return POLL_INTERVAL_MS
     } catch (error) {
       if (!(error instanceof BackupDirectoryError)) throw error
       const { directory, failure } = error
-      this.status = { ...schedule, unreadable: { directory, ...(failure && { failure }) } }
+      this.failingSince ??= performance.now()
+      const isLasting = performance.now() - this.failingSince >= LASTING_FAULT_MS
+      this.status = { ...schedule, unreadable: { directory, ...(failure && { failure }), isLasting } }
       return FAILING_POLL_INTERVAL_MS
     }
   }

@@ -6,7 +6,7 @@ import { ChannelError } from '../../base/platform/channel/channel.ts'
 import { ChildChannel } from '../../base/platform/channel/child-channel.ts'
 import { BUNDLE_DIR } from '../../base/platform/install-location.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
-import { DIRECTORY_TIMEOUT_MS, describeDirectoryFault } from '../../protocol/cluster/backup-directory.ts'
+import { DIRECTORY_TIMEOUT_MS, describeDirectoryFault } from '../../protocol/values/backup-directory.ts'
 import type { ReaderOperations, ReaderRequest, ReaderResponse } from './reader-operations.ts'
 
 /** Separate, so that a busy machine is not taken for a file server that hangs. */

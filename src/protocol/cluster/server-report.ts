@@ -221,7 +221,14 @@ export const backupStatusSchema = z.object({
   /** The newest history backup. Absent if the server has no history. */
   history: optionalField(z.object({ last: optionalField(z.number()) })),
   /** A directory that hangs, or fails with an error code. The backups' times and numbers are then absent. */
-  unreadable: optionalField(z.object({ directory: safeTextSchema, failure: optionalField(safeNameSchema) })),
+  unreadable: optionalField(
+    z.object({
+      directory: safeTextSchema,
+      failure: optionalField(safeNameSchema),
+      /** True once the fault is more than a file server's failover. */
+      isLasting: z.boolean(),
+    }),
+  ),
   /** True if backups are made only on the master. */
   onMaster: optionalField(z.boolean()),
   /** The number of store backups and safety copies that are not encrypted. */

@@ -1,7 +1,7 @@
 import { toCheckKeyword } from '../../base/text/format/check-keyword.ts'
 import { pluralize, stripPeriod } from '../../base/text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../base/text/parse/time.ts'
-import { describeDirectoryFault } from '../cluster/backup-directory.ts'
+import { describeDirectoryFault } from '../values/backup-directory.ts'
 import {
   fieldMistakesSchema,
   nameListSchema,

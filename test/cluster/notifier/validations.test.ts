@@ -172,7 +172,7 @@ test('a backup directory that hangs on every server costs the backups and one al
       const { out } = await cluster.netq('ts01', 'show', 'alerts', 'json')
       return listFaults().length > 0 && cluster.addresses.every((address) => out.includes(`"${address}"`))
     },
-    120_000,
+    180_000,
   )
   const [page] = receiver.events.filter(({ type }) => type === 'Alert')
   expect(page?.message).toMatch(/the backup directory \S+\/var\/backup does not respond/)
@@ -187,10 +187,10 @@ test('a backup directory that hangs on every server costs the backups and one al
   await until('the recovery is reported', () => listFaults().length > 1, 120_000)
   expect(listFaults()).toEqual(['Alert begins', 'Alert ends'])
 
-  // The heartbeats stop with cts-auth, but the writes do not. This is longer than the alarm's delay and a poll.
+  // The heartbeats stop with cts-auth, but not the writes. The wait exceeds the alarm's delay and two polls.
   const daemons = await Promise.all(cluster.servers.map(({ services }) => services.running('cts-auth')))
   for (const daemon of daemons) process.kill(daemon!.pid, 'SIGSTOP')
   await delay(32_000)
   for (const daemon of daemons) process.kill(daemon!.pid, 'SIGCONT')
   expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toEqual([])
-}, 400_000)
+}, 500_000)

@@ -107,12 +107,12 @@ it.each<[string, Partial<Server>, string]>([
   ],
   [
     'a backup directory that hangs',
-    { backups: { ...backups, unreadable: { directory: '/var/backup' } } },
+    { backups: { ...backups, unreadable: { directory: '/var/backup', isLasting: true } } },
     'the backup directory /var/backup does not respond',
   ],
   [
     'a backup directory that fails',
-    { backups: { ...backups, unreadable: { directory: '/var/backup', failure: 'ESTALE' } } },
+    { backups: { ...backups, unreadable: { directory: '/var/backup', failure: 'ESTALE', isLasting: true } } },
     'the backup directory /var/backup cannot be read (ESTALE)',
   ],
   ['no backup for days', { backups }, 'no backup has ever completed'],
@@ -128,6 +128,11 @@ it.each<[string, Partial<Server>, string]>([
 it.each<[string, Partial<Server>, string]>([
   ['is unreachable', { status: serverStatuses.create('unreachable') }, 'server is unreachable'],
   ['reports no backup status', { backups: undefined as never }, 'backup status not reported yet'],
+  [
+    'has just lost its backup directory',
+    { backups: { ...backups, unreadable: { directory: '/var/backup', isLasting: false } } },
+    'the backup directory /var/backup does not respond',
+  ],
   ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'first backup has not run yet'],
 ])('reports a server that %s as unknown', async (_, changed, reason) => {
   const { body, exit } = await check(changed, 'cluster', { json: true })

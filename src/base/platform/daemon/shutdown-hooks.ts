@@ -34,7 +34,7 @@ const FILE_CALL_TIMEOUT_MS = 2000
 
 const hasFileCalls = () => process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type))
 
-/** `process.exit` waits for libuv's threads, so a call that hangs in a file system would block it for good. */
+/** `process.exit` waits for libuv's threads, so a file call that hangs would block it for good. */
 async function exitPromptly(): Promise<void> {
   const deadline = performance.now() + FILE_CALL_TIMEOUT_MS
   while (hasFileCalls()) {

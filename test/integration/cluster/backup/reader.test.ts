@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { HistoryRestore } from '../../../../src/admin/cluster/restore-history.ts'
 import { readFileIfExists } from '../../../../src/base/platform/files.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
@@ -50,7 +50,11 @@ test('a directory that hangs beyond any signal holds one process, and recovers',
   const message = `the backup directory ${paths.olderBackups} does not respond`
   expect(await listings).toMatchObject(Array(20).fill({ reason: { message } }))
   for (let polls = 0; polls < 3; polls++) await monitor.poll()
-  expect(monitor.status?.unreadable).toEqual({ directory: paths.olderBackups })
+  expect(monitor.status?.unreadable).toEqual({ directory: paths.olderBackups, isLasting: false })
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 30_000)
+  await monitor.poll()
+  clock.mockRestore()
+  expect(monitor.status?.unreadable).toEqual({ directory: paths.olderBackups, isLasting: true })
   expect(monitor.status?.last).toBeUndefined()
   await expect.poll(countReaders).toBe(1)
 

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { CheckConditions } from '../../../../src/alerts/checks/check-conditions.ts'
+import { listObjects } from '../../../../src/alerts/relations.ts'
 import { macConsistencyTest } from '../../../../src/checks/evpn-mac-consistency.ts'
 import { LiveModel } from '../../../../src/checks/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/checks/monitor/monitor.ts'
@@ -186,6 +187,14 @@ describe('check cluster', () => {
     expect(added).toMatchObject([{ hostname: earlier.hostname, item: { testId: earlier.item.testId } }])
     // A common signature would put it into the earlier alert.
     expect(added[0].diagnosis.signatures).not.toEqual(earlier.diagnosis.signatures)
+  })
+
+  test('raises a condition for a backup directory at once, whose object names no server', async () => {
+    const unreadable = { directory: '/var/backup', isLasting: true }
+    const lastServer = { backups: { every: 300_000, since: 0, unreadable } }
+    const conditions = (await Object.assign(new Rig(), { lastServer }).run(5)).list('cluster')
+    expect(conditions).toMatchObject([{ message: expect.stringContaining('/var/backup does not respond') }])
+    expect(listObjects(conditions[0])).toEqual(['backup directory'])
   })
 
   test('prints no subject', async () => {

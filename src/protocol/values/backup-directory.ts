@@ -4,8 +4,8 @@ export const DIRECTORY_TIMEOUT_MS = 10_000
 /** How long a client waits for a command that first reads the backup directories. */
 export const BACKUP_COMMAND_TIMEOUT_MS = 3 * DIRECTORY_TIMEOUT_MS
 
-/** The subject of the failure in `check cluster`. It names no directory, so the servers share one alert. */
-export const DIRECTORY_SUBJECT = 'directory'
+/** The subject of the failure in `check cluster`, and its object in alerts, which all servers share. */
+export const DIRECTORY_SUBJECT = 'backup directory'
 
 /** @param fault its `failure` is an error code, and absent if the directory hangs */
 export const describeDirectoryFault = (fault: {
