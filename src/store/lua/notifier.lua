@@ -25,6 +25,10 @@ local function observe(_, args)
         line = 'P\t' .. line .. '\t' .. row
       end
       log_changes(host, '0', '0', now, line, old ~= '' and old)
+      -- Spares the receivers' queues a scan of the rows. A counter could repeat after a failover.
+      if tbl == 'cluster' and match(key, '^alert ') then
+        call('HSET', CONTROL .. 'alerting', 'rows-version', redis.sha1hex(now .. line))
+      end
     end
   end
   return changed_count
@@ -44,8 +48,8 @@ local function acknowledge(keys, args)
 end
 
 -- netq_notified integration cursor [record]...
--- Advances an integration's cursor and appends its delivery records. Without records, the call only proves
--- that the master is still writable.
+-- Sets an integration's cursor, or the field `<integration> <part>` beside it, and appends its delivery
+-- records. Without a change, the call only proves that the master is still writable.
 local function record_delivery(_, args)
   call('HSET', CONTROL .. 'cursors', args[1], args[2])
   for i = 3, #args do

@@ -92,6 +92,6 @@ local function discard_drill(id)
   for _, name in ipairs({ 'settings', 'baseline', 'observed', 'alert-conditions', 'probes' }) do
     call('UNLINK', CONTROL .. name)
   end
-  call('HSET', CONTROL .. 'alerting', 'revision', id)
+  call('HSET', CONTROL .. 'alerting', 'revision', id, 'rows-version', id)
   call('HDEL', cluster, 'drill')
 end

@@ -180,6 +180,11 @@ local function swap(id, name)
   local mode = call('HGET', STAGED .. 'c:cluster', 'mode') or 'data'
   if mode == 'end-drill' then discard_drill(id) end
   local log = last_id(DATA .. 'log')
+  -- A receiver whose cursor has not reached the end of this log is warned that it may have missed events.
+  local last_entry = call('XREVRANGE', DATA .. 'log', '+', '-', 'COUNT', 1)[1]
+  for _, field in ipairs(last_entry and call('HKEYS', CONTROL .. 'cursors') or {}) do
+    if not find(field, ' ', 1, true) then call('HSET', CONTROL .. 'cursors', field .. ' replaced', last_entry[1]) end
+  end
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
   local claims = read_claims()
   local rules = index_rules()

@@ -112,6 +112,16 @@ const MIGRATIONS: readonly Migration[] = [
   }),
   thresholdSilenceMigration,
   changeSilenceMigration,
+  defineMigration({
+    from: 1,
+    description: 'Each receiver has a ledger of the alerts, which the notifier fills from its cursor',
+    hashes: ['cursors'],
+    migrate({ cursors }) {
+      const receivers = Object.keys(cursors).filter((field) => !field.includes(' '))
+      const ledgers = receivers.map((name) => [`${name} alerts`, '{"followsCursor":true}'])
+      return { cursors: { ...cursors, ...Object.fromEntries(ledgers) } }
+    },
+  }),
 ]
 
 /** Lists the steps that a store of this format still needs. */

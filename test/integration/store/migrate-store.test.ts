@@ -40,6 +40,7 @@ const FORMAT_1 = {
   checks: { blueprint: JSON.stringify(CABLES), 'own 10.0.0.5': '[{"name":"uplinks"}]' },
   'audit-state': { 'min-days': '365', expired: '7' },
   limits: { rows: '9' },
+  cursors: { hook: '7-0', 'hook duty': '{}' },
   'alert-conditions': { a: JSON.stringify({ alertId: '', acceptedIn: '3', condition: CONDITION }) },
   suppressions: { spare: JSON.stringify({ name: 'spare', check: 'bgp' }) },
 }
@@ -59,6 +60,7 @@ const FORMAT_2 = {
   checks: { 'own 10.0.0.5': '[{"name":"uplinks"}]' },
   'audit-state': { expired: '7' },
   limits: { rows: '9', 'audit-days': '365' },
+  cursors: { ...FORMAT_1.cursors, 'hook alerts': '{"followsCursor":true}' },
   'alert-conditions': { a: JSON.stringify({ alertId: '3', condition: CONDITION, isAccepted: true }) },
   acceptances: {
     spare: JSON.stringify({ name: 'spare', selector: { kind: 'pattern', check: 'bgp' } }),

@@ -307,6 +307,17 @@ describe('settings', () => {
     expect(await store.admin.hkeys(keys.cursors)).toEqual(['syslog'])
   })
 
+  test('each receiver learns where the replaced log ended', async () => {
+    await store.admin.hset(keys.cursors, 'hook', '1-0', 'hook alerts', '{}')
+    const end = await store.admin.xadd(keys.log, '*', 'h', 'leaf01')
+    await restore()
+    expect(await store.admin.hgetall(keys.cursors)).toEqual({
+      hook: '1-0',
+      'hook alerts': '{}',
+      'hook replaced': end,
+    })
+  })
+
   test('a device that the replacement deletes frees its name', async () => {
     await writeRecords(
       store.admin,
