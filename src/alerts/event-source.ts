@@ -94,9 +94,14 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     for (let isLastPage = false; !isLastPage && performance.now() - started < STEP_MS; ) {
       const page = await this.reader.read(store.log, this.cursor)
       for (const entry of page.entries) {
-        const changes = extractChanges(entry).map(({ change }) => change)
-        for (const change of changes)
-          this.apply(recallRemovedPart(change, this.active.values()), getEntryTime(entry))
+        const lines = extractChanges(entry)
+        const changes = lines.map(({ change }) => change)
+        for (const { change, line } of lines)
+          this.apply(
+            recallRemovedPart(change, this.active.values()),
+            getEntryTime(entry),
+            `${entry.id}.${line}`,
+          )
         for (const { key } of listRenumberedSensors(changes, this.active.values())) this.delete(key)
         this.followRemovals(entry, changes)
         this.cursor = entry.id
@@ -128,7 +133,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
         if (key === FORMER_NAME_KEY) this.removedHosts.delete(String(parseLoggedRow(after)?.name))
   }
 
-  private apply(change: LoggedChange, time: number): void {
+  private apply(change: LoggedChange, time: number, eventId: string): void {
     const { hostname, table, key } = change
     if (table === lldpTable.name && change.after === undefined) this.rememberNeighbor(hostname, key)
     if (this.countByHost.has(hostname)) this.changedRows.add(formatRowId(hostname, table, key))
@@ -153,7 +158,8 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     // A fault that gets worse keeps its start and its last good row.
     const row = known && isStillFailing(known, change.after) ? known.evidence?.row : undefined
     const evidence = { ...condition.evidence!, ...(row && { row }) }
-    this.put({ ...condition, since: known?.since ?? time, evidence })
+    const sent = condition.isSentAsEvent && event.kind && { event: { id: eventId, kind: event.kind } }
+    this.put({ ...condition, since: known?.since ?? time, evidence, ...sent })
     this.unlocated.add(condition.key)
   }
 

@@ -1,5 +1,5 @@
 import type { Diagnosis } from './diagnosis.ts'
-import type { Severity } from './notifications.ts'
+import type { Event, Severity } from './notifications.ts'
 
 export const CONDITION_SOURCES = ['event', 'check', 'threshold'] as const
 type ConditionSourceName = (typeof CONDITION_SOURCES)[number]
@@ -83,6 +83,8 @@ export interface AlertCondition {
   readonly diagnosis?: Diagnosis
   /** Set if the receivers get the event itself, as for a failed server. The alert is then only listed. */
   readonly isSentAsEvent?: true
+  /** The rest of that event, for a receiver that has not got it from the log. Absent up to release 0.5.0. */
+  readonly event?: Pick<Event, 'id' | 'kind'>
   /** The row whose change raised the event. */
   readonly evidence?: {
     readonly table: string

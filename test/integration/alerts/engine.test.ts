@@ -322,6 +322,14 @@ test('a receiver that expires alerts gets the open ones again', async () => {
   expect(refreshed).toMatchObject([{ event: { subject: 'Alert leaf01 1', recovers: false } }])
 })
 
+test("the alert about a server has its event's ID, for a receiver that lacks the event", async () => {
+  const server = { table: 'cluster', host: 'ts02', key: 'server ts02' }
+  await store.writeObservations(['ok', 'unreachable'].map((status) => ({ ...server, row: { status } })))
+  const id = `${await store.lastEntryId()}.0`
+  await run(12)
+  expect(await readAlerts(handle)).toMatchObject([{ conditions: [{ event: { id, kind: 'server-status' } }] }])
+})
+
 test('a new master tells a source which of its conditions have not fired', async () => {
   const base = { source: 'threshold', name: 'cpu', scope: 'local', severity: 'ERROR', since: now } as const
   const conditions = [
