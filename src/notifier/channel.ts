@@ -8,6 +8,8 @@ export interface Notification {
   readonly filter: string
   /** Set on a recovery whose failure the receiver has probably got only as a part of an alert. */
   readonly isReplacedByAlert?: true
+  /** Set on the resolution of an alert that a webhook never got. It goes before it, in the same request. */
+  readonly missedPage?: Event
 }
 
 /** The progress that a channel made through a list of notifications. */
@@ -15,18 +17,40 @@ export interface SendResult {
   /** The number of leading notifications that the receiver accepted. They are not sent again. */
   readonly accepted: number
   /**
-   * The reason that the next one failed, without secrets. Absent if none failed. A channel with a slow receiver
-   * stops early without one, so that an alert can go first. The caller then sends the rest without a backoff.
+   * The reason that the next one failed, without secrets. Absent if none failed. A channel with a slow
+   * receiver stops early without one, so that an alert can go first. The caller then sends the rest without a
+   * backoff.
    */
   readonly problem?: string
   /** The delay that the receiver requested before a retry. */
   readonly retryAfterMs?: number
-  /** Set if the receiver permanently rejected the next one, which is then recorded and skipped. */
+  /** Set if the receiver called the next one invalid. A plain event is then recorded and skipped. */
   readonly refused?: true
   /** Set if a part of the receiver, such as one member of a cluster, is failing. It delays nothing. */
   readonly partialProblem?: string
   /** Those of the accepted notifications that a backlog has kept instead of sending them. */
   readonly held?: ReadonlySet<Notification>
+  /** Those of the accepted notifications that some recipients have not got. `partialProblem` says why. */
+  readonly deferred?: ReadonlyMap<Notification, readonly string[]>
+}
+
+export interface SendOptions {
+  /** Some of the channel's `recipients`. By default, all. */
+  readonly recipients?: readonly string[] | undefined
+  /** The name of one incident to open for all the notifications. */
+  readonly combinedIncident?: string | undefined
+}
+
+/** Describes a receiver that keeps an incident open for each page, and limits the rate of requests. */
+export interface IncidentTracking {
+  /** Returns the name of the incident that the event opens or resolves. */
+  getName(event: Event): string
+  /** Returns the name of a combined incident that begins with this event. */
+  getCombinedName(first: Event): string
+  /** True if this many pages should be one incident. */
+  needsCombining(count: number): boolean
+  /** Returns the number of resolutions that may be sent now. */
+  countDueResolves(): number
 }
 
 /** A notification that has left a backlog: delivered, or else given up because of `problem`. */
@@ -36,7 +60,7 @@ export interface SettledNotification {
 }
 
 /**
- * Sends like its channel, but keeps what would delay later notifications, to send it when it is due. The
+ * Sends plain events like its channel, but keeps what would delay later ones, to send it when it is due. The
  * queue stores its state with the cursor, so the next master continues with it.
  */
 export interface Backlog extends Pick<Channel, 'send'> {
@@ -56,8 +80,18 @@ export interface Backlog extends Pick<Channel, 'send'> {
 
 /** Delivers notifications to one receiver. */
 export interface Channel {
-  /** Sends 1 to 500 notifications in order, possibly combined into one message. Rejects only on a bug. */
-  send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult>
+  /** Set if the receiver can accept a notification for some of these, and defer it for the others. */
+  readonly recipients?: readonly string[]
+  readonly incidents?: IncidentTracking
+  /**
+   * Sends 1 to 500 notifications in order, possibly combined into one message. A call with alerts can overlap
+   * one with plain events. Rejects only on a bug.
+   */
+  send(
+    notifications: readonly Notification[],
+    signal: AbortSignal,
+    options?: SendOptions,
+  ): Promise<SendResult>
   /**
    * Set for a receiver that forgets an alert unless it is repeated. The master calls it every minute, between
    * sends, with all notified alerts that are still open and routed to this receiver.
@@ -65,7 +99,7 @@ export interface Channel {
   refresh?(firing: readonly Notification[], signal: AbortSignal): Promise<SendResult>
   /** Called when this server stops being the master. Its successor outdates what the channel remembers. */
   forget?(): void
-  /** If set, the queue sends through a backlog. @param state the result of `Backlog.serialize`, or '' */
+  /** If set, plain events go through a backlog. @param state the result of `Backlog.serialize`, or '' */
   createBacklog?(state: string): Backlog
   close(): Promise<void>
 }

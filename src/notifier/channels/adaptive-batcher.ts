@@ -48,7 +48,7 @@ export class AdaptiveBatcher {
     let accepted = 0
     while (accepted < notifications.length) {
       if (accepted > 0 && performance.now() - startedAt >= TARGET_BATCH_MS) break
-      const batch = takeBatch(notifications.slice(accepted), Math.min(this.size, this.sizer.getSize()))
+      const batch = notifications.slice(accepted, accepted + Math.min(this.size, this.sizer.getSize()))
       const delivery = await this.attempt(batch, signal, deliver)
       if (delivery.outcome === 'accepted') {
         accepted += delivery.count ?? batch.length
@@ -88,13 +88,6 @@ export class AdaptiveBatcher {
     const isTimeout = delivery.outcome === 'retry' && !signal.aborted && this.sizer.recordFailure(request)
     return { delivery, isTimeout }
   }
-}
-
-/** Leaves an alert for the next batch if its resolution follows it there, so that it wakes nobody. */
-function takeBatch(notifications: readonly Notification[], size: number): readonly Notification[] {
-  const next = notifications[size]?.event
-  const splitsPair = next?.alert && next.recovers && notifications[size - 1]!.event.subject === next.subject
-  return notifications.slice(0, splitsPair && size > 1 ? size - 1 : size)
 }
 
 /** Creates a channel that combines up to 500 notifications into each message. */

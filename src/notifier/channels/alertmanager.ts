@@ -136,10 +136,11 @@ class AlertmanagerChannel implements Channel {
     signal: AbortSignal,
   ): Promise<DeliveryResult> {
     const latest: AlertsByLabels = new Map(missedEnds)
+    // Before the request, because another one can add to them meanwhile.
+    missedEnds.clear()
     for (const alert of alerts) latest.set(JSON.stringify(alert.labels), alert)
     const body = JSON.stringify([...latest.values()])
     const result = await poster.post(body, signal, toAuthHeaders(this.settings))
-    missedEnds.clear()
     if (result.outcome !== 'retry') return result
     for (const [labels, alert] of latest)
       if (Date.parse(alert.endsAt) <= Date.now()) missedEnds.set(labels, alert)

@@ -34,9 +34,12 @@ interface DeferredEntry {
   recipients: readonly string[]
 }
 
+export const describeDeferral = (recipients: readonly string[], reason: string | undefined): string =>
+  `mail to ${recipients.join(', ')} is deferred${reason === undefined ? '' : `: ${reason}`}`
+
 /**
- * Keeps the notifications of the recipients that the server deferred while it accepted others. Their later
- * notifications wait too, so that a recovery never arrives before its failure.
+ * Keeps the plain events of the recipients that the server deferred while it accepted others. Their later
+ * events wait too, so that a recovery never arrives before its failure.
  */
 export class EmailBacklog implements Backlog {
   private readonly sender: MailSender
@@ -55,9 +58,7 @@ export class EmailBacklog implements Backlog {
 
   get problem(): string | undefined {
     const waiting = this.listWaitingRecipients()
-    if (waiting.length === 0) return undefined
-    const reason = this.lastProblem === undefined ? '' : `: ${this.lastProblem}`
-    return `mail to ${waiting.join(', ')} is deferred${reason}`
+    return waiting.length === 0 ? undefined : describeDeferral(waiting, this.lastProblem)
   }
 
   send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {

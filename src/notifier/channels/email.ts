@@ -8,11 +8,11 @@ import { waitForConnection } from '../../base/platform/net/tls-connect.ts'
 import { trustSystemCas } from '../../base/platform/net/trusted-cas.ts'
 import { formatEndpoint } from '../../base/text/net/endpoint.ts'
 import type { IntegrationOfType } from '../../settings/notifier/channel-types.ts'
-import type { Notification } from '../channel.ts'
+import type { Notification, SendResult } from '../channel.ts'
 import { formatSeverityCounts, summarizeBatch } from '../page/format.ts'
 import { buildPage, formatPageBody } from '../page/page.ts'
 import { AdaptiveBatcher } from './adaptive-batcher.ts'
-import { EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
+import { describeDeferral, EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
 import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { chooseGreetingName } from './mail-greeting.ts'
 import { classifySmtpError, isPermanentSmtpError, type SmtpError } from './smtp-errors.ts'
@@ -33,6 +33,26 @@ class Mailer implements MailSender {
     this.recipients = settings.to
     this.settings = settings
     this.context = context
+  }
+
+  /** Sends in batches, and leaves the deferred recipients to the caller. */
+  async send(
+    notifications: readonly Notification[],
+    recipients: readonly string[],
+    signal: AbortSignal,
+  ): Promise<SendResult> {
+    // Those who had the earlier mail about an alert have been removed from the channel.
+    if (recipients.length === 0) return { accepted: notifications.length }
+    const deferred = new Map<Notification, readonly string[]>()
+    let partialProblem: string | undefined
+    const result = await this.batcher.send(notifications, signal, async (batch, stop) => {
+      const mail = await this.deliver(batch, recipients, stop)
+      if (mail.outcome !== 'accepted' || mail.deferred.length === 0) return mail
+      for (const notification of batch) deferred.set(notification, mail.deferred)
+      partialProblem = describeDeferral(mail.deferred, mail.problem)
+      return mail
+    })
+    return partialProblem === undefined ? result : { ...result, deferred, partialProblem }
   }
 
   /** Sends the notifications as one message. */
@@ -166,14 +186,11 @@ function formatBody(notifications: readonly Notification[]): string {
 export const emailIntegration: IntegrationType<'email'> = {
   createChannel(settings, context) {
     const mailer = new Mailer(settings, context)
-    const createBacklog = (state: string) => new EmailBacklog(mailer, state)
     return {
-      async send(notifications, signal) {
-        const backlog = createBacklog('')
-        const result = await backlog.send(notifications, signal)
-        return backlog.problem === undefined ? result : { ...result, partialProblem: backlog.problem }
-      },
-      createBacklog,
+      recipients: settings.to,
+      send: (notifications, signal, { recipients = settings.to } = {}) =>
+        mailer.send(notifications, recipients, signal),
+      createBacklog: (state) => new EmailBacklog(mailer, state),
       close: () => mailer.close(),
     }
   },

@@ -2,33 +2,27 @@ import { isNotice } from '../../protocol/alerts/notifications.ts'
 import type { Backlog, Notification, SendResult, SettledNotification } from '../channel.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { type DeliveryResult, toFailedResult } from './adaptive-batcher.ts'
-import type { PagerDutyBudget } from './pagerduty-budget.ts'
+import { MAX_INDIVIDUAL_TRIGGERS, type PagerDutyBudget } from './pagerduty-budget.ts'
 import {
+  getBurstName,
   getIncidentName,
   toPagerDutyBurst,
   toPagerDutyEvent,
   toPagerDutyResolve,
 } from './pagerduty-format.ts'
 
-/** More triggers at once become one incident, which is more useful than that many pages. */
-const MAX_INDIVIDUAL_TRIGGERS = 50
 /** These bound the stored state. The incident of a forgotten burst stays open. */
 const MAX_HELD_RECOVERIES = 5000
 const MAX_OPEN_BURSTS = 100
 /** Leaves room for the other recoveries, which would otherwise stop the queue and the triggers in it. */
 const MAX_HELD_WITH_PRECAUTIONS = 4000
-/**
- * Resolves are paced, so that a new master, which cannot know the recent requests, also stays in the limit.
- */
-const RESOLVES_PER_DRAIN = 5
-const RESOLVE_INTERVAL_MS = 800
 /** As PagerDuty recommends. */
 const RETRY_INTERVAL_MS = 30_000
 
 export interface PagerDutyClient {
   readonly server: string
   readonly budget: PagerDutyBudget
-  enqueue(payload: object, signal: AbortSignal): Promise<DeliveryResult>
+  enqueue(payload: { readonly event_action: string }, signal: AbortSignal): Promise<DeliveryResult>
 }
 
 interface HeldRecovery {
@@ -91,13 +85,14 @@ export class PagerDutyBacklog implements Backlog {
   }
 
   isDue(): boolean {
-    if (performance.now() < this.notBefore || this.client.budget.countAvailable('resolve') === 0) return false
-    return this.recoveries.size > 0 || this.findRecoveredBurst() !== undefined
+    if (performance.now() < this.notBefore || this.client.budget.countDueResolves() === 0) return false
+    return this.hasResolves()
   }
 
   async drain(signal: AbortSignal): Promise<SendResult> {
+    const dueCount = this.client.budget.countDueResolves()
     let count = 0
-    for (; count < RESOLVES_PER_DRAIN && this.isDue(); count++) {
+    for (; count < dueCount && this.hasResolves(); count++) {
       const delivery = await this.resolveNext(signal)
       this.failure = delivery.outcome === 'retry' ? delivery.problem : undefined
       if (delivery.outcome === 'retry') {
@@ -105,7 +100,6 @@ export class PagerDutyBacklog implements Backlog {
         return toFailedResult(count, delivery)
       }
     }
-    this.notBefore = performance.now() + count * RESOLVE_INTERVAL_MS
     return { accepted: count }
   }
 
@@ -117,6 +111,10 @@ export class PagerDutyBacklog implements Backlog {
     if (this.recoveries.size === 0 && this.bursts.size === 0) return ''
     const bursts = [...this.bursts].map(([key, subjects]) => [key, [...subjects]] as const)
     return JSON.stringify({ recoveries: [...this.recoveries.values()], bursts } satisfies StoredBacklog)
+  }
+
+  private hasResolves(): boolean {
+    return this.recoveries.size > 0 || this.findRecoveredBurst() !== undefined
   }
 
   private needsBurst(batch: readonly Notification[], maxIndividual: number): boolean {
@@ -137,13 +135,12 @@ export class PagerDutyBacklog implements Backlog {
     return delivery
   }
 
-  /** The incident is keyed by the first event's ID, so that a retry does not open a second one. */
   private async sendBurst(
     batch: readonly Notification[],
     held: Set<Notification>,
     signal: AbortSignal,
   ): Promise<DeliveryResult> {
-    const { incident, count } = toPagerDutyBurst(batch, this.client.server)
+    const { incident, count } = toPagerDutyBurst(batch, this.client.server, getBurstName(batch[0]!.event))
     const included = batch.slice(0, count)
     const isAwaited = ({ event }: Notification) => !event.recovers && !isNotice(event)
     const subjects = new Set(included.filter(isAwaited).map(({ event }) => getIncidentName(event)))
@@ -175,7 +172,10 @@ export class PagerDutyBacklog implements Backlog {
     return { outcome: 'accepted' }
   }
 
-  /** After an escalation, queues the resolve for the incident of the previous severity. */
+  /**
+   * After an escalation, queues the resolve for the incident of the previous severity. Alerts come this way
+   * only until the store's migration, while a server of the last release may continue with this backlog.
+   */
   private holdSuperseded({ event, filter }: Notification): void {
     if (!event.alert?.escalatedFrom) return
     const previous = {

@@ -5,10 +5,18 @@
 const WINDOW_MS = 60_000
 const MAX_REQUESTS = { resolve: 80, trigger: 100 }
 export const RESERVE_INTERVAL_MS = 3000
+/** More triggers at once become one incident, which is more useful than that many pages. */
+export const MAX_INDIVIDUAL_TRIGGERS = 50
+/**
+ * Resolves are paced, so that a new master, which cannot know the recent requests, also stays in the limit.
+ */
+const RESOLVES_AT_ONCE = 5
+const RESOLVE_INTERVAL_MS = 800
 
 /** Counts the recent requests to PagerDuty. */
 export class PagerDutyBudget {
   private times: number[] = []
+  private resolvesPausedUntil = 0
 
   /** Returns the number of requests that may be sent now. */
   countAvailable(action: keyof typeof MAX_REQUESTS): number {
@@ -19,7 +27,14 @@ export class PagerDutyBudget {
     return action === 'trigger' && now - this.times.at(-1)! >= RESERVE_INTERVAL_MS ? 1 : 0
   }
 
-  recordRequest(): void {
-    this.times.push(performance.now())
+  countDueResolves(): number {
+    if (performance.now() < this.resolvesPausedUntil) return 0
+    return Math.min(RESOLVES_AT_ONCE, this.countAvailable('resolve'))
+  }
+
+  recordRequest(isResolve: boolean): void {
+    const now = performance.now()
+    this.times.push(now)
+    if (isResolve) this.resolvesPausedUntil = Math.max(this.resolvesPausedUntil, now) + RESOLVE_INTERVAL_MS
   }
 }

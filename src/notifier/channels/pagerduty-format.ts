@@ -18,6 +18,9 @@ const MAX_BURST_BYTES = 500 * 1024
 export const getIncidentName = ({ subject, alert }: Event): string =>
   alert ? `${subject} ${alert.severity}` : subject
 
+/** A burst is named after its first event, so that a retry does not open a second incident. */
+export const getBurstName = ({ id }: Event): string => `netq burst ${id}`
+
 /** Builds the Events API payload for one notification, without the routing key. */
 export function toPagerDutyEvent({ event, filter }: Notification) {
   const key = toDedupKey(getIncidentName(event))
@@ -67,7 +70,7 @@ function toAlertFields({ id, since, cause, labels }: AlertDetails, page: Page) {
  * Builds one Events API payload that lists as many notifications as fit.
  * @returns the payload, and in `count` the number of leading notifications that it includes
  */
-export function toPagerDutyBurst(notifications: readonly Notification[], server: string) {
+export function toPagerDutyBurst(notifications: readonly Notification[], server: string, name: string) {
   const events: string[] = []
   let bytes = 0
   for (const { event } of notifications) {
@@ -80,7 +83,7 @@ export function toPagerDutyBurst(notifications: readonly Notification[], server:
   const highest = SEVERITIES.findLast((severity) => included.some(({ event }) => event.severity === severity))
   const incident = {
     event_action: 'trigger',
-    dedup_key: toDedupKey(`netq burst ${included[0]?.event.id}`),
+    dedup_key: toDedupKey(name),
     client: 'netq',
     payload: {
       summary: formatBurstSummary(included),

@@ -10,7 +10,7 @@ import type { IntegrationType } from './integration-type.ts'
 /**
  * Posts JSON to any HTTP endpoint:
  * `{version: 1, server, events: [{id, time, hostname, type, severity, message, subject, recovers, filter}]}`
- * with 1 to 500 events in order and `time` in ISO 8601. An event of the type `Alert` also has `alert`.
+ * with 1 to 500 events and `time` in ISO 8601. An event of the type `Alert` also has `alert`.
  * `X-Netq-Signature` is `sha256=` and the hex HMAC-SHA256 of the `X-Netq-Timestamp` header (seconds since the
  * epoch), a dot and the raw body. Receivers should compare it in constant time and reject timestamps that are
  * more than five minutes off.
@@ -22,7 +22,11 @@ export const webhookIntegration: IntegrationType<'webhook'> = {
     const poster = new HttpPoster(settings.url, settings, context)
     return createBatchingChannel(
       (batch, signal) => {
-        const body = toSafeJson({ version: 1, server: context.server, events: batch.map(toWebhookEvent) })
+        const body = toSafeJson({
+          version: 1,
+          server: context.server,
+          events: batch.flatMap(toWebhookEvents),
+        })
         const timestamp = String(Math.floor(Date.now() / 1000))
         const signature = signBody(settings.secret, timestamp, body)
         return poster.post(body, signal, { 'x-netq-timestamp': timestamp, 'x-netq-signature': signature })
@@ -30,6 +34,10 @@ export const webhookIntegration: IntegrationType<'webhook'> = {
       () => poster.close(),
     )
   },
+}
+
+function toWebhookEvents({ missedPage, event, filter }: Notification) {
+  return [missedPage ?? [], event].flat().map((one) => toWebhookEvent({ event: one, filter }))
 }
 
 function toWebhookEvent({ event, filter }: Notification) {

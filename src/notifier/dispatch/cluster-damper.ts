@@ -5,6 +5,7 @@ import { isRecent } from '../../protocol/core/recency.ts'
 import type { EventKind } from '../../tables/core/table.ts'
 import type { Event } from '../channel.ts'
 import { addReturn, FaultMemory, type PastFault } from '../fault-memory.ts'
+import type { ReceiverRoute } from './routing.ts'
 
 /** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */
 const LASTING_MS = 60_000
@@ -172,6 +173,16 @@ export class ClusterDamper {
     this.memory.set(name, { ...incident.recurrence, clearedAt: time })
   }
 }
+
+/** Lists the due events that no silence holds. One that has outlasted a silence is dated now. */
+export const listReleased = (
+  damper: ClusterDamper,
+  now: number,
+  route: (event: Event) => ReceiverRoute | undefined,
+): Event[] =>
+  damper
+    .listDue(now)
+    .flatMap((held) => [held, { ...held, time: now }].find((event) => !route(event)?.silenced) ?? [])
 
 const countFailing = ({ members }: Incident) =>
   Object.values(members).filter(({ since }) => since !== undefined).length

@@ -9,8 +9,11 @@ import type { NotifierSettings } from '../config/parse.ts'
 import { DeliveryDuty } from '../duties/delivery-duty.ts'
 import type { Term } from '../duties/duty.ts'
 import type { DutyRoster } from '../duties/roster.ts'
-import { ClusterDamper } from './cluster-damper.ts'
-import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
+import { AlertRowReader } from '../store/alert-rows.ts'
+import { ClusterDamper, listReleased } from './cluster-damper.ts'
+import { MISSED_ALERT_FORMS } from './missed-alerts.ts'
+import { ReceiverQueue, type ReceiverStatus } from './receiver-queue.ts'
+import type { ReceiverQueueDeps } from './receiver-sender.ts'
 import { routeEvent } from './routing.ts'
 
 /** The entries that arrive within this time of a queue's step are read together. */
@@ -41,6 +44,7 @@ export class NotificationDispatcher {
   private readonly running = new Map<string, RunningQueue>()
   /** Fires when the queues have direct events, or other rules. */
   private readonly changed = new ChangeSignal()
+  private readonly alertRows = new AlertRowReader()
   private prefersAlerts = false
   private isDirectOnly = false
   private readonly hooks: QueueHooks
@@ -110,13 +114,16 @@ export class NotificationDispatcher {
    * @param isWritable false keeps the recoveries, even if another server reports this outage
    */
   releaseDirect(now: number, isWritable: boolean): boolean {
-    for (const [name, damper] of this.dampers)
-      for (const event of this.running.get(name)?.queue.listReleased(damper, now) ?? []) {
+    for (const [name, damper] of this.dampers) {
+      const queue = this.running.get(name)?.queue
+      if (!queue) continue
+      for (const event of listReleased(damper, now, (held) => queue.route(held))) {
         if (event.recovers && !isWritable) continue
         damper.settle(event)
-        this.running.get(name)?.queue.enqueueDirect(event)
+        queue.enqueueDirect(event)
         this.changed.notify()
       }
+    }
     return this.dampers.values().some(({ isIdle }) => !isIdle)
   }
 
@@ -153,6 +160,8 @@ export class NotificationDispatcher {
       route: (event) => routeEvent(event, this.hooks.getSettings(), this.prefersAlerts).get(receiver.name),
       log,
       ...this.hooks,
+      alertRows: this.alertRows,
+      missedAlerts: MISSED_ALERT_FORMS[receiver.type],
       awaitsRecoveries: !isLog(receiver.name),
       isDamping: () => this.isDamping(receiver.name),
       requireDuty: () => duty.requireTerm(current!.term),
@@ -168,6 +177,7 @@ export class NotificationDispatcher {
         current = term && { term, signal: AbortSignal.any([signal, term.signal]) }
       }
       if (!current && !duty.isFailing) queue.forgetFailures()
+      if (current && duty.isSuspended) await queue.review(await duty.openStore(current.term))
       if (!current || duty.isSuspended) return duty.isWaiting ? duty.getWaitMs() : queue.getDelayMs(false)
       const hasMore = await queue.step(await duty.openStore(current.term), current.signal)
       const outcome = queue.takeOutcome()

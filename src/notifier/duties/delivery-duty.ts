@@ -6,7 +6,7 @@ import { findFailure, omit, type Seat, withFailure, withOffer, withoutFailures }
 
 /** What a step of a receiver's queue has shown about the path to the receiver. */
 export type DeliveryOutcome =
-  /** `refused` is the permanent rejection of one notification. `idle` means that nothing is due. */
+  /** `refused` is the permanent rejection of one plain event. `idle` means that nothing is due. */
   | { readonly kind: 'delivered' | 'refused' | 'idle' }
   | {
       readonly kind: 'failed'
@@ -14,6 +14,8 @@ export type DeliveryOutcome =
       readonly retryAfterMs?: number | undefined
       /** The receiver accepted some notifications first. */
       readonly hasProgress?: boolean
+      /** When the alert that has waited longest first failed. The delivery of others does not end that. */
+      readonly since?: number | undefined
       /** A backlog paces its own retries, but starts anew on each server, so each gets only one turn. */
       readonly isBacklog?: true
     }
@@ -94,7 +96,7 @@ function applyOutcome(
 ): DutyRecord {
   const { self, members } = seat
   if (outcome.kind !== 'failed') return endFailures(record, self, outcome.kind)
-  const { problem, retryAfterMs, hasProgress, isBacklog } = outcome
+  const { problem, retryAfterMs, hasProgress, isBacklog, since = Infinity } = outcome
   const before = hasProgress ? endFailures(record, self, 'delivered') : record
   const now = Date.now()
   // In a cluster the first attempt does not count, so that two can time out before a third server succeeds.
@@ -102,7 +104,7 @@ function applyOutcome(
   const failed = {
     ...withFailure(before, self, problem, now),
     tried: [...new Set([...before.tried, self])],
-    failingSince: before.failingSince ?? beganAt,
+    failingSince: Math.min(before.failingSince ?? beganAt, since),
   }
   const keepsDuty = members.length === 1 || (isBacklog && (retryAfterMs || before.tried.includes(self)))
   return keepsDuty ? failed : withOffer(failed, 'failed')

@@ -7,6 +7,8 @@ import { listRelated } from './related-conditions.ts'
 import { composeAlertTitle, composeEventTitle } from './title.ts'
 
 const MAX_FIELD_CHARS = 1000
+/** A summary of 100 missed alerts must fit in one Slack message. */
+const MAX_LISTED_CHARS = 250
 
 /**
  * What a person reads about an event, in that order. Every channel for people renders this. Its strings are
@@ -27,7 +29,7 @@ export interface Page {
   readonly url?: string | undefined
   /** Why an alert is sent again. */
   readonly update?: string | undefined
-  /** The other conditions of a firing alert. */
+  /** The other conditions of a firing alert, or the alerts of a summary. */
   readonly related: readonly string[]
   /** The alert's number and times, or the time of any other event. */
   readonly footer: string
@@ -47,7 +49,8 @@ export function buildPage(event: Event): Page {
   const hostname = toLine(event.hostname)
   if (!alert) {
     const heading = composeEventTitle(toLine(event.message), toLine(event.type), hostname)
-    return { status: severity, ...heading, related: [], footer: formatEventTime(event) }
+    const related = (event.missedAlerts ?? []).map((line) => shortenAtClause(toLine(line), MAX_LISTED_CHARS))
+    return { status: severity, ...heading, related, footer: formatEventTime(event) }
   }
   // The rows of releases before 0.5.0 have only the summary.
   const headline: AlertHeadline = alert.headline ?? { fault: alert.summary }

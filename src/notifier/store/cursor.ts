@@ -1,3 +1,5 @@
+import { isEntryBefore } from '../../protocol/core/entry-id.ts'
+
 /** A receiver's position in the change log: the last line of the last entry that was processed. */
 export interface ReceiverCursor {
   readonly entry: string
@@ -12,6 +14,10 @@ export function toEntryEndCursor(entry: string): ReceiverCursor {
 
 export function isAtEntryEnd({ line }: ReceiverCursor): boolean {
   return line === END_OF_ENTRY
+}
+
+export function isCursorBefore(a: ReceiverCursor, b: ReceiverCursor): boolean {
+  return a.entry === b.entry ? a.line < b.line : isEntryBefore(a.entry, b.entry)
 }
 
 /** Formats a cursor as `<entry>.<line>`, or `<entry>` at the end of the entry. */

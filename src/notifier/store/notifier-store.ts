@@ -3,6 +3,7 @@ import { requireServiceSecrets } from '../../base/config/secrets.ts'
 import { toSettledTime } from '../../base/platform/clock.ts'
 import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
+import { ALERT_KEY_PREFIX, type StoredAlert } from '../../protocol/alerts/alert.ts'
 import type { DutyStatus } from '../../protocol/alerts/duties.ts'
 import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
 import { STALE_MS } from '../../protocol/alerts/timing.ts'
@@ -10,11 +11,11 @@ import { parseServerHosts, type ServerHost } from '../../protocol/cluster/server
 import type { RawStreamEntry } from '../../protocol/core/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../protocol/core/entry-id.ts'
 import { isMissingFunction } from '../../protocol/messages/write-errors.ts'
-import { isUnmigrated } from '../../store/client/keys.ts'
+import { formatClusterField, isUnmigrated } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { previewMigration } from '../../store/migrations/read.ts'
-import { readAlertingStatus } from '../../store/read/alerts.ts'
+import { parseStoredAlerts, readAlertingStatus, scanObserved } from '../../store/read/alerts.ts'
 import { type AuditState, readAuditState } from '../../store/read/audit-log.ts'
 import { readDuties } from '../../store/read/duties.ts'
 import { ChangeLog } from '../../store/read/log-reader.ts'
@@ -87,12 +88,31 @@ export class NotifierStore {
     return (await this.log.readLastEntry())?.id ?? '0-0'
   }
 
-  /** Returns true if entries after `id` have been trimmed from the log. */
-  async isTrimmedAfter(id: string): Promise<boolean> {
+  /** If entries after `id` have been trimmed from the log, returns the ID of the last one. */
+  async findTrimmedEnd(id: string): Promise<string | undefined> {
     const lost = await this.redis.hget(this.keys.cluster, 'log-lost')
-    if (!lost || !isEntryBefore(id, lost)) return false
+    if (!lost || !isEntryBefore(id, lost)) return undefined
     const [first] = (await this.redis.xrange(this.keys.log, '-', '+', 'COUNT', 1)) as RawStreamEntry[]
-    return first === undefined || isEntryBefore(id, first[0])
+    return first === undefined || isEntryBefore(id, first[0]) ? lost : undefined
+  }
+
+  /** Returns the ID of the last entry of the log that a restore has replaced while the receiver existed. */
+  readReplacedEnd(integration: string): Promise<string | undefined> {
+    return this.cursor(`${integration} replaced`)
+  }
+
+  async isUnmigrated(): Promise<boolean> {
+    return isUnmigrated(await this.redis.hget(this.keys.cluster, 'format'))
+  }
+
+  /** Returns a text that changes with the row of any alert. */
+  async readAlertsVersion(): Promise<string> {
+    return (await this.redis.hget(this.keys.alerting, 'rows-version')) ?? ''
+  }
+
+  async readAlertRows(): Promise<StoredAlert[]> {
+    const pattern = formatClusterField(`${ALERT_KEY_PREFIX}*`)
+    return parseStoredAlerts(await scanObserved({ redis: this.redis, keys: this.keys }, pattern))
   }
 
   /** Returns the time without the recent jumps of this server's clock and the master's. */
@@ -130,6 +150,21 @@ export class NotifierStore {
   /** Saves the state of a receiver's backlog. `saveCursor` must follow, which waits for a replica. */
   async saveBacklog(integration: string, state: string): Promise<void> {
     await this.saveProgress(`${integration} backlog`, state)
+  }
+
+  /** Returns what a receiver was told of the alerts, or '' if it is new. */
+  async readLedger(integration: string): Promise<string> {
+    return (await this.cursor(`${integration} alerts`)) ?? ''
+  }
+
+  /** Saves a receiver's ledger and notification records. Rejects like `saveCursor`. */
+  saveLedger(integration: string, state: string, records: readonly DeliveryRecord[]): Promise<void> {
+    return this.saveCursor(`${integration} alerts`, state, records)
+  }
+
+  /** Rejects like `saveCursor`, without writing the receiver's progress again. */
+  confirmTerm(integration: string): Promise<void> {
+    return this.saveCursor(`${integration} confirmed`, '', [])
   }
 
   /** Returns a receiver's lag behind the local log, or undefined if it has no cursor. */

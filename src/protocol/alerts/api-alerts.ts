@@ -39,7 +39,7 @@ export interface ApiLoss extends Pick<LostTraffic, 'from' | 'to'> {
 }
 
 /** What became of a page that was routed to a channel. */
-export const DELIVERY_STATUSES = ['sent', 'refused', 'queued', 'unknown'] as const
+export const DELIVERY_STATUSES = ['sent', 'refused', 'queued', 'unknown', 'missed'] as const
 
 export interface ApiDelivery {
   /** Null for a reason that applies to all channels. */

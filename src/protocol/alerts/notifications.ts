@@ -39,6 +39,8 @@ export interface Event {
   readonly recovers: boolean
   /** Set in events of the type `Alert`. */
   readonly alert?: AlertDetails
+  /** Set in the summary of the alerts that resolved before a channel got them: one line for each. */
+  readonly missedAlerts?: readonly string[]
   /** Set for a problem that has no recovery, such as a flood or a gap in the notifications. */
   readonly isOneTime?: true
   /** Set for a step of a planned change of the servers, which goes to syslog only. */
@@ -98,10 +100,13 @@ export interface DeliveryRecord {
   readonly integration: string
   /** The name of the filter that routed the event. */
   readonly filter: string
-  /** `refused`: the receiver rejected the event permanently. `silenced`: a silence matched it. */
-  readonly outcome: 'sent' | 'refused' | 'silenced'
+  /**
+   * `refused`: netq has given up on it. `silenced`: a silence matched it. `missed`: it was outdated before
+   * the receiver could take it, like the page of an alert that has resolved.
+   */
+  readonly outcome: 'sent' | 'refused' | 'silenced' | 'missed'
   /** The number of delivery attempts. */
   readonly tries: number
   readonly problem?: string
-  readonly event: Omit<Event, 'kind' | 'alert' | 'isOneTime' | 'isPlanned'>
+  readonly event: Omit<Event, 'kind' | 'alert' | 'missedAlerts' | 'isOneTime' | 'isPlanned'>
 }

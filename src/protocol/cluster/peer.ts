@@ -46,7 +46,7 @@ const deliveryRecord = z.object({
   time: z.number(),
   integration: line,
   filter: line,
-  outcome: z.enum(['sent', 'refused', 'silenced']),
+  outcome: z.enum(['sent', 'refused', 'silenced', 'missed']),
   tries: counterSchema,
   problem: z.exactOptional(line),
   event,

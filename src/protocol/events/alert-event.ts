@@ -25,10 +25,18 @@ export function toAlertEvent(
     return after.notification.count === before?.notification?.count
       ? undefined
       : toFiringEvent(after, time, 'recipients')
-  const duration = formatAge(Math.max(0, (after.resolvedAt ?? time) - after.since))
-  const message = `ALERT ${after.id}: resolved after ${duration}${after.isAccepted ? ', as accepted' : ''}: ${after.summary}`
-  return { ...toFiringEvent(after, time, 'informed'), severity: 'INFO', message, recovers: true }
+  return toResolutionEvent(after, time)
 }
+
+export function toResolutionEvent(alert: StoredAlert, time: number): EventWithoutId {
+  const duration = formatAge(Math.max(0, (alert.resolvedAt ?? time) - alert.since))
+  const message = `ALERT ${alert.id}: resolved after ${duration}${alert.isAccepted ? ', as accepted' : ''}: ${alert.summary}`
+  return { ...toFiringEvent(alert, time, 'informed'), severity: 'INFO', message, recovers: true }
+}
+
+/** Returns the part of an alert whose change is a correction. */
+export const formatWording = ({ summary, cause }: StoredAlert): string =>
+  [summary, cause?.hostname, cause?.text].join('\n')
 
 /** Returns the event for a new cause or summary of an alert that has paged. It must not page again. */
 export function toCorrectionEvent(
@@ -39,8 +47,7 @@ export function toCorrectionEvent(
   const sent = before?.notification
   if (!sent || sent.silenced || after?.state !== 'firing' || after.notification?.count !== sent.count)
     return undefined
-  const describe = ({ summary, cause }: StoredAlert) => [summary, cause?.hostname, cause?.text].join('\n')
-  if (describe(before) === describe(after)) return undefined
+  if (formatWording(before) === formatWording(after)) return undefined
   const { escalatedFrom: _, ...notification } = sent
   return toFiringEvent({ ...after, notification }, time, 'informed', { isCorrection: true })
 }

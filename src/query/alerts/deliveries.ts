@@ -73,6 +73,10 @@ function findDelivery(
   const record = own.findLast(({ event }) => event.time >= since - SKEW_MS)
   const route = { channel, name: page.informed[channel]! }
   if (record?.outcome === 'sent') return { ...route, status: 'sent', time: record.time, text: 'sent' }
+  if (record?.outcome === 'missed') {
+    const text = 'resolved before the receiver accepted the page; skipped'
+    return { ...route, status: 'missed', time: record.time, text }
+  }
   if (record) {
     const text = `refused by the receiver (${record.problem ?? 'no reason given'})`
     return { ...route, status: 'refused', time: record.time, text }

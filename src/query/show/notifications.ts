@@ -29,7 +29,7 @@ const NOTIFICATIONS_SCHEMA = {
     time: timestampSchema,
     integration: stringSchema,
     filter: stringSchema,
-    outcome: createEnumSchema('sent', 'refused', 'silenced'),
+    outcome: createEnumSchema('sent', 'refused', 'silenced', 'missed'),
     tries: numberSchema,
     problem: { ...stringSchema, description: 'reason for not sending; omitted if it was sent' },
     id: stringSchema,

@@ -8,7 +8,8 @@ import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { formatNotifierOverview, type NotifierOverview } from '../../../../src/notifier/config-overview.ts'
 import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/delivery-record-buffer.ts'
 import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
-import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
+import { ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
+import type { EventRouter } from '../../../../src/notifier/dispatch/receiver-sender.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import { parseStoredSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import type { DeliveryRecord } from '../../../../src/protocol/alerts/notifications.ts'
@@ -40,6 +41,7 @@ beforeEach(async () => {
   pendingRecords = new DeliveryRecordBuffer(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
+  await redis.admin.hdel(keys.cluster, 'log-lost')
 })
 
 /** A fake channel with a configurable response that records what it accepts. */
@@ -284,10 +286,7 @@ test('a receiver is warned only if the log was trimmed past its cursor', async (
       return { accepted: all.length }
     }
     const queue = createQueue(receiver, name)
-    for (let i = 0; i < 3; i++) {
-      await queue.step(store, neverAborted)
-      await queue.flushDirect(neverAborted)
-    }
+    for (let i = 0; i < 3; i++) await queue.step(store, neverAborted)
     expect(reported).toEqual(messages)
   }
 })
@@ -466,9 +465,10 @@ test('notifications sent during a write outage are recorded once, even after a r
   const taking = createQueue(receiver, 'taking')
   const refusing = new FakeChannel()
   refusing.respond = () => ({ accepted: 0, refused: true, problem: 'the receiver answered 400' })
+  const refused = createQueue(refusing, 'refusing')
   const queues = [
     taking,
-    createQueue(refusing, 'refusing'),
+    refused,
     createQueue(receiver, 'silent', () => ({ filter: 'default', silenced: true })),
   ]
   for (const queue of queues) {
@@ -476,6 +476,11 @@ test('notifications sent during a write outage are recorded once, even after a r
     await queue.flushDirect(neverAborted)
   }
   expect(receiver.accepted).toEqual(['cluster'])
+  refusing.respond = (all) => ({ accepted: all.length })
+  await until('the refused alarm is sent again', async () => {
+    await refused.flushDirect(neverAborted)
+    return refusing.accepted.length === 1
+  })
   const gone = async () => {
     throw new Error('no server is the master')
   }
@@ -490,7 +495,7 @@ test('notifications sent during a write outage are recorded once, even after a r
     (await records())
       .map(({ integration, outcome, event: { id } }) => `${integration} ${outcome} ${id}`)
       .sort()
-  const wanted = ['refusing refused', 'silent silenced', 'taking sent'].map((entry) => `${entry} ${event.id}`)
+  const wanted = ['refusing sent', 'silent silenced', 'taking sent'].map((entry) => `${entry} ${event.id}`)
   expect(await shown()).toEqual(wanted)
   // Simulates another server reporting the same outage, or a crash before the buffer was cleared.
   await pendingRecords.flush(written)

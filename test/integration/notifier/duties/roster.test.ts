@@ -147,6 +147,12 @@ describe('delivery', () => {
     expect(await readDuties(store)).toMatchObject([{ name: 'hook', failingSince }])
   })
 
+  test('keeps the time since which an alert is refused, although others are delivered', async () => {
+    answer = () => ({ ...REFUSED, hasProgress: true, since: 5 })
+    await advance(3000)
+    expect(await readDuty('hook')).toMatchObject({ failingSince: 5 })
+  })
+
   test('counts the wait for a timeout on a single server', async () => {
     members = [A]
     for (const server of [B, C]) notifiers.delete(server)

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Notification } from '../../../../src/notifier/channel.ts'
 import { AdaptiveBatcher } from '../../../../src/notifier/channels/adaptive-batcher.ts'
-import { alertNotification, notifications } from '../../../support/notifier/receiver.ts'
+import { notifications } from '../../../support/notifier/receiver.ts'
 
 const TIMEOUT_MS = 10_000
 const neverAborted = new AbortController().signal
@@ -117,10 +117,4 @@ it('sends nothing more if a slow failure has a Retry-After', async () => {
   const result = await new AdaptiveBatcher(500).send(notifications(100), neverAborted, deliver)
   expect(result).toEqual({ accepted: 0, problem: 'busy', retryAfterMs: 30_000 })
   expect(deliver).toHaveBeenCalledOnce()
-})
-
-it('keeps an alert in one batch with the resolution that follows it', async () => {
-  const receiver = new TimedReceiver(() => 5)
-  await receiver.send([...notifications(499), alertNotification(), alertNotification({}, { recovers: true })])
-  expect(receiver.sizes).toEqual([499, 2])
 })
