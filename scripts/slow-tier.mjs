@@ -43,6 +43,7 @@ export const SLOW_TIER = [
   'integration/history/maintenance/retention',
   'integration/http/https-certificates',
   'integration/lab/fabric/node',
+  'integration/notifier/dispatch/alert-lane',
   'integration/notifier/dispatch/receiver-queue',
   'integration/notifier/duties/roster',
   'integration/notifier/misplaced-server',

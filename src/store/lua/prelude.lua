@@ -89,9 +89,13 @@
 |                          |        | cursor status         | its position in the log, and its status as JSON
 |                          |        | duty                  | who evaluates alerts (protocol/alerts/duties.ts)
 |                          |        | pulse <ip>            | changes while that server's notifier holds a duty
+|                          |        | rows-version          | changes with the row of any alert (netq_observe)
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
 | CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
-|                          |        | <integration> backlog | what it still has to send before that, as JSON
+|                          |        | <integration> backlog | the events before that which still wait, as JSON
+|                          |        | <integration> alerts  | what it was told of the alerts, as JSON
+|                          |        | <integration> replaced | the last entry of the log that a restore replaced
+|                          |        | <integration> confirmed | empty; written to prove the term before a send
 |                          |        | <integration> duty    | who delivers to it (protocol/alerts/duties.ts)
 | CONTROL notifications    | STREAM | n                     | a delivery record (protocol/alerts/notifications.ts)
 | CONTROL audit:<category> | STREAM | e                     | an audit entry (protocol/access/audit-events.ts)
