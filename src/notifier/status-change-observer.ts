@@ -7,7 +7,6 @@ import {
 } from '../protocol/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
 import type { ServerHost } from '../protocol/cluster/server-host.ts'
-import { listGivenUp } from '../protocol/core/given-up-tables.ts'
 import { isRecent } from '../protocol/core/recency.ts'
 import { SERVER_LIST_KEY, type ServerListRow } from '../protocol/events/server-list-events.ts'
 import {
@@ -15,6 +14,7 @@ import {
   LOST_CHANGES_KEY,
   UNREADABLE_TABLE_KEY_PREFIX,
 } from '../protocol/events/system-events.ts'
+import { listGivenUp } from '../protocol/given-up-tables.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../protocol/messages/quota-reasons.ts'
 import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../protocol/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../protocol/outages/outage.ts'

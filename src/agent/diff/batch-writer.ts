@@ -1,7 +1,7 @@
 import { describeError, type Logger } from '../../base/platform/log.ts'
 import type { ChangeAges } from '../../collect/linux/core/linux-table.ts'
 import { BatchPayloadBuilder } from '../../protocol/core/batch.ts'
-import type { GivenUpNotice } from '../../protocol/core/given-up-tables.ts'
+import type { GivenUpNotice } from '../../protocol/given-up-tables.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../../protocol/read-model.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -209,7 +209,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
     return this.source?.unreadable?.[getTableTitle(name)] ? undefined : this.differ.measure(name)
   }
 
-  /** Sends a table that was given up in full. One that was never collected follows with its first snapshot. */
+  /** Sends a given-up table in full. One that was never collected follows with its first snapshot. */
   private resend(name: string): void {
     if (!this.differ.tables().includes(name) && !this.measure(name)) return
     const now = Date.now()

@@ -1,8 +1,4 @@
-import {
-  type GivenUpNotice,
-  ROW_MEMORY_FACTOR,
-  ROW_OVERHEAD_BYTES,
-} from '../../protocol/core/given-up-tables.ts'
+import { type GivenUpNotice, ROW_MEMORY_FACTOR, ROW_OVERHEAD_BYTES } from '../../protocol/given-up-tables.ts'
 
 /** A table whose size hovers around the limit is sent in full at most this often. */
 const MIN_RESEND_INTERVAL_MS = 45_000

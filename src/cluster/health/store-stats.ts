@@ -1,5 +1,5 @@
-import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
 import { isRecent } from '../../protocol/core/recency.ts'
+import { listGivenUp } from '../../protocol/given-up-tables.ts'
 import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../protocol/messages/quota-reasons.ts'
 import type { AgentRecord, StoreHealth } from '../../protocol/read-model.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../settings/enrollment/schema.ts'

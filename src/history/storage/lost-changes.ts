@@ -1,5 +1,5 @@
-import { explainTableGap } from '../../protocol/core/given-up-tables.ts'
 import { type ChangeLoss, OPEN_LOSS_END, type ReportedLoss } from '../../protocol/core/lost-changes.ts'
+import { explainTableGap } from '../../protocol/given-up-tables.ts'
 import type { AgentRecord } from '../../protocol/read-model.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import type { HistoryDb } from './history-db.ts'

@@ -1,6 +1,6 @@
 import { truncatePrintable } from '../../base/text/format/table.ts'
 import { describeUnseenSubject } from '../../protocol/agent/missing-tools.ts'
-import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
+import { listGivenUp } from '../../protocol/given-up-tables.ts'
 import {
   type AgentRecord,
   isNotCollectedYet,

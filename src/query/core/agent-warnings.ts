@@ -5,8 +5,8 @@ import {
   isPolled,
   type LivenessStatus,
 } from '../../network/state/agent-liveness.ts'
-import { listGivenUp } from '../../protocol/core/given-up-tables.ts'
 import { isReplicaStale } from '../../protocol/core/heartbeat-timing.ts'
+import { listGivenUp } from '../../protocol/given-up-tables.ts'
 import { type QueryWarning, queryWarnings } from '../../protocol/messages/query-warnings.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../protocol/messages/quota-reasons.ts'
 import type { ApprovalRequest } from '../../protocol/query/node-records.ts'

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 import type { Redis } from 'ioredis'
 import { FINGERPRINT_PATTERN } from '../../base/text/net/fingerprint.ts'
-import { type GivenUpNotice, parseGivenUpNotice } from '../../protocol/core/given-up-tables.ts'
 import { type LuaFunctionReply, luaFunctionReplySchema } from '../../protocol/core/redis-replies.ts'
+import { type GivenUpNotice, parseGivenUpNotice } from '../../protocol/given-up-tables.ts'
 import { validateWithSchema } from '../../protocol/values/schemas.ts'
 
 /**

@@ -6,13 +6,13 @@ import { type DeliveryRecord, MAX_LISTED_DELIVERIES } from '../../protocol/alert
 import type { ValidationStatus } from '../../protocol/alerts/validation-result.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../protocol/checks/baseline.ts'
 import { parseEntryTime } from '../../protocol/core/entry-id.ts'
+import { parseReportedLosses } from '../../protocol/core/lost-changes.ts'
 import {
   explainTableGap,
   listGivenUp,
   parseTableGaps,
   type TableGap,
-} from '../../protocol/core/given-up-tables.ts'
-import { parseReportedLosses } from '../../protocol/core/lost-changes.ts'
+} from '../../protocol/given-up-tables.ts'
 import { parseQuotaReason } from '../../protocol/messages/quota-reasons.ts'
 import { listSilenceEntries, type Silence, toSilence } from '../../protocol/notifier/silence.ts'
 import { pollStatusSchema } from '../../protocol/poller/poll-status.ts'

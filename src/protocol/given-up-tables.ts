@@ -1,7 +1,7 @@
 /** The tables that a host gives up at a limit of rows or memory. See src/store/lua/README.md. */
 
 import { z } from 'zod'
-import { parseQuotaReason, type QuotaViolation, quotaReasons } from '../messages/quota-reasons.ts'
+import { parseQuotaReason, type QuotaViolation, quotaReasons } from './messages/quota-reasons.ts'
 
 /**
  * A row takes at most this multiple of its key and text in Redis, plus the overhead. A lower estimate would
