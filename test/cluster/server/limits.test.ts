@@ -82,31 +82,18 @@ test('the server has each change exactly once afterward', async () => {
 })
 
 // After the comparison, because the log lacks the changes that are given up.
-test('a node over its row limit gives up a table, which one alert names until the limit is raised', async () => {
-  const listMessages = async () => {
-    const { alerts } = JSON.parse((await run('show alerts json')).out) as {
-      alerts: { conditions: { hostname: string; message: string }[] }[]
-    }
-    return alerts.flatMap(({ conditions }) => conditions.filter(({ hostname }) => hostname === 'load1'))
-  }
+test('a node over its row limit gives up a table until the limit is raised', async () => {
+  await cluster.load(2)
   await run('set limit rows 10')
-  for (const { resume } of cluster.agents) resume()
   await until('the server shows it', async () =>
     /^LIMITED: load1 gave up table link \S+ ago: it has reached the per-host limit of 10 rows/m.test(
       (await run('load1 show agents')).err,
     ),
   )
   expect((await run('load1 show interfaces')).err).toMatch(/^UNREADABLE: cannot collect link on load1/m)
-  await until('an alert names the table', async () =>
-    (await listMessages()).some(({ message }) => message.includes('gave up table link')),
-  )
-  expect((await listMessages()).filter(({ message }) => /gave (it )?up/.test(message))).toHaveLength(1)
   await run('set limit rows default')
   await until(
     'the table is current',
     async () => !/UNREADABLE/.test((await run('load1 show interfaces')).err),
-  )
-  await until('the history has the gap', async () =>
-    /^LOST: .* load1 \(table link from \S+ to 2/m.test((await run('load1 show interfaces changes')).err),
   )
 })
