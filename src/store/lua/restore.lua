@@ -16,10 +16,12 @@ end
 -- Puts the current alerts in place of the staged ones, because receivers are waiting for their resolution.
 -- The outages stay with their alerts. So does the status of each restored node: the backup's would resolve
 -- the alert of a node that has died since, or hide from a new cluster that one was dead already.
+-- The row of a failing channel stays too, or its failure would be sent twice, or its recovery never.
 local function keep_alerts()
   local staged = STAGED .. 'c:observed'
   local function is_alert(field)
     return match(field, '^cluster\tcluster\talert[ %-]') or match(field, '^cluster\tcluster%-outages\t')
+      or match(field, '^cluster\tcluster\tchannel ')
   end
   local function status_host(field)
     local host, key = match(field, '^agent\t([^\t]*)\t(.*)$')

@@ -38,6 +38,17 @@ test('a late write of one restore never becomes part of the next', async () => {
   expect(await store.admin.smembers(keys.hosts)).toEqual([])
 })
 
+test("a restore keeps the rows of the channels that fail now, and drops the backup's", async () => {
+  const toField = (name: string) => `cluster\tcluster\tchannel ${name}`
+  const row = '{"problem":"HTTP 503"}'
+  await store.admin.hset(keys.observed, toField('failing'), row)
+  await stage.step('begin', 'id')
+  await stage.write([['HSET', 'c:observed', toField('recovered'), row]], 'id')
+  await stage.step('ready', 'id')
+  await runStep('swap', 'id')
+  expect(await store.admin.hgetall(keys.observed)).toEqual({ [toField('failing')]: row })
+})
+
 test('staging stops at the next write once the operator has left', async () => {
   const filling = store.admin.pipeline()
   for (let i = 0; i < 2000; i++) filling.xadd(keys.log, '*', 'h', 'filler')
