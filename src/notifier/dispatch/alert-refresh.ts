@@ -51,7 +51,7 @@ export class AlertRefresh {
     const startedAt = performance.now()
     const problems: string[] = []
     const attempt = async (part: readonly Notification[]) => {
-      const result = await sender.attempt(() => channel.refresh!(part, signal), { isRepeat: true })
+      const result = await sender.attempt(part, () => channel.refresh!(part, signal), { isRepeat: true })
       if (result.problem !== undefined) problems.push(result.problem)
       return result
     }

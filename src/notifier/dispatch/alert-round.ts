@@ -77,7 +77,7 @@ export class AlertRound {
     const notifications = isSummary ? [summarizeMissedAlerts(own, ledger.omittedCount)] : own
     const options = { recipients: this.listRecipients(first), combinedIncident }
     await requireDuty?.()
-    const result = await sender.attempt(() => channel.send(notifications, signal, options))
+    const result = await sender.attempt(notifications, () => channel.send(notifications, signal, options))
     const accepted = isSummary ? result.accepted * messages.length : result.accepted
     const records = messages.slice(0, accepted).flatMap((message, index) => {
       const deferredTo = result.deferred?.get(notifications[isSummary ? 0 : index]!) ?? []

@@ -72,7 +72,7 @@ export class DirectLane {
   private async send(batch: readonly Notification[], signal: AbortSignal): Promise<void> {
     const { sender, backoff } = this
     const startedAt = performance.now()
-    const { accepted, problem, held } = await sender.attempt(() =>
+    const { accepted, problem, held } = await sender.attempt(batch, () =>
       (this.backlog ?? sender.deps.channel).send(batch, signal),
     )
     const tries = backoff.failures + 1

@@ -288,7 +288,7 @@ export class EventLane {
     if (notifications.length === 0) return { accepted: 0 }
     await requireDuty?.()
     const startedAt = performance.now()
-    const { refused, ...sent } = await this.sender.attempt(() =>
+    const { refused, ...sent } = await this.sender.attempt(notifications, () =>
       (progress.backlog ?? channel).send(notifications, signal),
     )
     const { accepted, problem, held } = sent

@@ -65,10 +65,14 @@ export class ReceiverSender {
   }
 
   /** Makes one call of the channel. A bug is logged with its stack, and then retried like any failure. */
-  async attempt(send: () => Promise<SendResult>, { isRepeat = false } = {}): Promise<SendResult> {
+  async attempt(
+    notifications: readonly Notification[],
+    send: () => Promise<SendResult>,
+    { isRepeat = false } = {},
+  ): Promise<SendResult> {
     const { integration, log } = this.deps
     try {
-      const result = await send()
+      const result = demoteLateProblem(await send(), notifications.length)
       this.hasLoggedBug = false
       // The ledger knows for how long a recipient stays deferred.
       this.partialProblem = result.deferred ? undefined : result.partialProblem
@@ -103,4 +107,10 @@ export class ReceiverSender {
     this.refused = { problem, time: Date.now() }
     return { ...this.toRecord(notification, 'sent', tries), outcome: 'refused', problem }
   }
+}
+
+/** A problem after the last notification, as in closing a file, is that of none. Nothing is left to retry. */
+function demoteLateProblem(result: SendResult, count: number): SendResult {
+  const { problem, refused: _, ...rest } = result
+  return problem !== undefined && result.accepted >= count ? { partialProblem: problem, ...rest } : result
 }

@@ -115,7 +115,7 @@ export class UrgentLane {
     const { sender } = this
     const { notifications, trouble } = entry
     await sender.deps.requireDuty?.()
-    const { accepted, problem, held } = await sender.attempt(() =>
+    const { accepted, problem, held } = await sender.attempt(notifications, () =>
       (progress.backlog ?? sender.deps.channel).send(notifications, signal),
     )
     const tries = this.backoff.failures + 1

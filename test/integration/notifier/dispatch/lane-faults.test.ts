@@ -1,0 +1,49 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { createLog } from '../../../../src/base/platform/log.ts'
+import { ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
+import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { firing, LedgerRig, RECEIVER } from '../../../support/notifier/ledger-rig.ts'
+import { startStore } from '../../../support/redis.ts'
+
+const neverAborted = new AbortController().signal
+
+let redis: Awaited<ReturnType<typeof startStore>>
+let store: NotifierStore
+let keys: ReturnType<typeof buildStoreKeys>
+
+beforeAll(async () => {
+  redis = await startStore()
+  store = await redis.notifier()
+  keys = buildStoreKeys(redis.secrets.prefix)
+})
+afterAll(() => redis.stop())
+beforeEach(() => redis.admin.del(keys.log, keys.observed, keys.notifications, keys.cursors, keys.cluster))
+
+async function start(type = 'webhook'): Promise<LedgerRig> {
+  const rig = await LedgerRig.start(store, { type })
+  await rig.step()
+  return rig
+}
+
+describe('a problem after the last notification was accepted', () => {
+  test('is shown, and repeats no alert', async () => {
+    const rig = await start()
+    const send = vi.fn(async ({ length }: readonly unknown[]) => ({
+      accepted: length,
+      problem: 'cannot close',
+    }))
+    rig.queue = new ReceiverQueue({
+      integration: RECEIVER,
+      channel: { send, close: async () => {} },
+      route: () => ({ filter: 'default' }),
+      log: createLog('test', 'error'),
+      record: () => {},
+      flushStore: async () => {},
+    })
+    await rig.put(firing(1), firing(2))
+    for (let i = 0; i < 3; i++) await rig.queue.step(store, neverAborted)
+    expect(send).toHaveBeenCalledOnce()
+    expect(rig.queue.status.trouble?.problem).toBe('cannot close')
+  })
+})
