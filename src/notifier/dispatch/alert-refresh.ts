@@ -9,6 +9,8 @@ import { MAX_ROUND_MS, sendIsolatingFailures } from './isolation.ts'
 import type { ReceiverSender } from './receiver-sender.ts'
 
 const REFRESH_INTERVAL_MS = 60_000
+/** How long other work may put off a refresh. The receiver expires an alert after an hour. */
+const MAX_POSTPONEMENT_MS = 120_000
 
 /** Repeats the open alerts to a receiver that would otherwise expire them. */
 export class AlertRefresh {
@@ -16,6 +18,8 @@ export class AlertRefresh {
   private readonly sender: ReceiverSender
   /** By the monotonic clock. */
   private dueAt = 0
+  /** It outlasts a term of the duty, because each failure ends one. */
+  private postponedSince: number | undefined
 
   constructor(sender: ReceiverSender) {
     this.sender = sender
@@ -29,6 +33,19 @@ export class AlertRefresh {
 
   restart(): void {
     this.dueAt = 0
+  }
+
+  forgetFailures(): void {
+    this.backoff.reset()
+    this.postponedSince = undefined
+  }
+
+  /** Asks to leave the refresh out of this step. Returns false if it has waited too long for that. */
+  postpone(): boolean {
+    const now = performance.now()
+    if (now < this.dueAt) return true
+    this.postponedSince ??= now
+    return now - this.postponedSince < MAX_POSTPONEMENT_MS
   }
 
   /** @param isUnsent true for an alert whose page still waits, and must not be overtaken */
@@ -48,6 +65,7 @@ export class AlertRefresh {
     })
     // An isolated master must not keep alive what its successor has resolved.
     if (firing.length > 0) await store.confirmTerm(integration)
+    this.postponedSince = undefined
     const startedAt = performance.now()
     const problems: string[] = []
     const attempt = async (part: readonly Notification[]) => {

@@ -113,7 +113,7 @@ export class ReceiverQueue {
   forgetFailures(): void {
     this.alerts.forgetFailures()
     this.events.forgetFailures()
-    this.refresh.backoff.reset()
+    this.refresh.forgetFailures()
   }
 
   /** Called when a term of the duty ends, so that the next one loads the progress from the store. */
@@ -147,7 +147,8 @@ export class ReceiverQueue {
       : await events.step(store, undefined, signal)
     const outcomes = [alerts.outcome ?? [], events.outcomes].flat()
     const isCaughtUp = this.hasLedger || (!hasMore && !events.hasDueWork && !events.isBackingOff)
-    if (isCaughtUp && !hasTimedOut(outcomes, startedAt)) {
+    const isBusy = !isCaughtUp || hasTimedOut(outcomes, startedAt)
+    if (!isBusy || !this.refresh.postpone()) {
       const refreshed = await this.refresh.step(store, (id) => alerts.isUnsent(id), signal)
       if (refreshed) outcomes.push(refreshed)
     }

@@ -47,3 +47,25 @@ describe('a problem after the last notification was accepted', () => {
     expect(rig.queue.status.trouble?.problem).toBe('cannot close')
   })
 })
+
+test('Alertmanager gets its refresh although each term of the duty ends with a slow failure', async () => {
+  const rig = await start('alertmanager')
+  await rig.put(firing(1))
+  await rig.run(1)
+  rig.answer = (body) => {
+    if (!body.includes('fault 2.')) return 200
+    vi.advanceTimersByTime(10_000)
+    return 400
+  }
+  await rig.put(firing(2))
+  const countsOfAccepted: number[] = []
+  for (let term = 0; term < 12; term++) {
+    rig.queue.resetCursor()
+    await rig.step()
+    countsOfAccepted.push(rig.accepted.length)
+    rig.skip(20_000)
+  }
+  // At first, another server gets its turn without waiting for a refresh.
+  expect(countsOfAccepted).toEqual([1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3])
+  expect(JSON.stringify(rig.accepted.at(-1))).toContain('fault 1.')
+})
