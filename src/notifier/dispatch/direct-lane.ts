@@ -4,6 +4,7 @@ import { Backoff, isTooOld } from './backoff.ts'
 import { OpenFailures } from './open-failures.ts'
 import { MAX_BATCH_SIZE, type ReceiverSender } from './receiver-sender.ts'
 import type { ReceiverRoute } from './routing.ts'
+import { type SubjectResult, sendSuperseding } from './superseding.ts'
 
 /** Sends the write outage alarm and its recovery. It needs neither the store nor the duty. */
 export class DirectLane {
@@ -13,6 +14,8 @@ export class DirectLane {
   private readonly backlog: Backlog | undefined
   private readonly openFailures = new OpenFailures()
   private queued: Notification[] = []
+  /** True if an event was queued since the last attempt. It does not wait for the backoff of the others. */
+  private hasNew = false
 
   constructor(sender: ReceiverSender) {
     this.sender = sender
@@ -29,13 +32,14 @@ export class DirectLane {
   }
 
   getDelayMs(): number {
-    if (this.queued.length > 0) return this.backoff.remainingMs || HELD_RECHECK_MS
+    if (this.queued.length > 0) return this.isDue ? HELD_RECHECK_MS : this.backoff.remainingMs
     return isHolding(this.backlog) ? HELD_RECHECK_MS : Infinity
   }
 
   enqueue(event: Event, { filter, silenced }: ReceiverRoute): void {
     if (silenced) this.sender.deps.record([this.sender.toRecord({ event, filter }, 'silenced', 0)])
     else this.queued.push({ event, filter })
+    this.hasNew ||= !silenced
   }
 
   dropFailures(): void {
@@ -55,10 +59,15 @@ export class DirectLane {
     if (backlog?.isDue()) await backlog.drain(signal)
     const settled = takeSettledRecords(sender, backlog)
     if (settled.length > 0) sender.deps.record(settled)
-    if (!backoff.isOver) return
+    if (!this.isDue) return
     await this.dropRefuted()
+    this.hasNew = false
     if (this.queued.length === 0) backoff.reset()
-    else await this.send(this.queued.slice(0, MAX_BATCH_SIZE), signal)
+    else await this.send(signal)
+  }
+
+  private get isDue(): boolean {
+    return this.backoff.isOver || (this.hasNew && !this.sender.isWaiting)
   }
 
   private async dropRefuted(): Promise<void> {
@@ -68,25 +77,42 @@ export class DirectLane {
     }
   }
 
-  /** The alarm is as urgent as an alert, so a refusal is retried like any other failure. */
-  private async send(batch: readonly Notification[], signal: AbortSignal): Promise<void> {
+  private async send(signal: AbortSignal): Promise<void> {
     const { sender, backoff } = this
     const startedAt = performance.now()
-    const { accepted, problem, held } = await sender.attempt(batch, () =>
-      (this.backlog ?? sender.deps.channel).send(batch, signal),
-    )
-    const tries = backoff.failures + 1
-    const done = batch.slice(0, accepted)
-    for (const notification of done) this.openFailures.record(notification)
-    const records = done.filter((one) => !held?.has(one)).map((one) => sender.toRecord(one, 'sent', tries))
-    if (problem === undefined) backoff.recordSuccess()
-    else backoff.recordFailure(problem, startedAt, accepted > 0)
-    const failed = batch[accepted]
-    if (problem !== undefined && failed && isTooOld(failed.event.time)) {
-      done.push(failed)
-      records.push(sender.giveUp(failed, tries, problem))
+    let problem: string | undefined
+    let hasProgress = false
+    for (const notifications of Map.groupBy(this.queued, ({ event }) => event.subject).values()) {
+      const result = await this.sendSubject(notifications.slice(0, MAX_BATCH_SIZE), signal)
+      problem ??= result.problem
+      hasProgress ||= result.accepted.length > 0
+      if (sender.isWaiting) break
     }
-    this.queued = this.queued.filter((notification) => !done.includes(notification))
+    if (problem === undefined) backoff.recordSuccess()
+    else backoff.recordFailure(problem, startedAt, hasProgress)
+  }
+
+  /** The alarm is as urgent as an alert, so a refusal is retried until a later event is accepted. */
+  private async sendSubject(batch: readonly Notification[], signal: AbortSignal): Promise<SubjectResult> {
+    const { sender } = this
+    const isStillQueued = (one: Notification) => this.queued.includes(one)
+    const result = await sendSuperseding(
+      batch,
+      (part) => sender.attempt(part, () => (this.backlog ?? sender.deps.channel).send(part, signal)),
+      () => !signal.aborted && !sender.isWaiting && batch.every(isStillQueued),
+    )
+    const { accepted, held, superseded, waiting, problem } = result
+    const tries = this.backoff.failures + 1
+    for (const notification of accepted) this.openFailures.record(notification)
+    const isExpired = problem !== undefined && isTooOld(waiting[0]!.event.time)
+    const lost = isExpired ? [...superseded, { notification: waiting[0]!, problem }] : superseded
+    const records = [
+      ...lost.map((one) => sender.giveUp(one.notification, tries, one.problem)),
+      ...accepted.filter((one) => !held.has(one)).map((one) => sender.toRecord(one, 'sent', tries)),
+    ]
+    const done = new Set([...accepted, ...lost.map(({ notification }) => notification)])
+    this.queued = this.queued.filter((notification) => !done.has(notification))
     if (records.length > 0) sender.deps.record(records)
+    return result
   }
 }

@@ -4,6 +4,7 @@ import { ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.
 import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { firing, LedgerRig, RECEIVER } from '../../../support/notifier/ledger-rig.ts'
+import { notification } from '../../../support/notifier/receiver.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const neverAborted = new AbortController().signal
@@ -68,4 +69,43 @@ test('Alertmanager gets its refresh although each term of the duty ends with a s
   // At first, another server gets its turn without waiting for a refresh.
   expect(countsOfAccepted).toEqual([1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3])
   expect(JSON.stringify(rig.accepted.at(-1))).toContain('fault 1.')
+})
+
+const refuseRecoveries = (status: number) => (body: string) =>
+  body.includes('"recovers":true') ? status : 200
+
+describe('the write outage alarm', () => {
+  async function send(rig: LedgerRig, n: number, recovers: boolean): Promise<void> {
+    rig.queue.enqueueDirect(notification(n, { time: Date.now(), subject: 'writes', recovers }).event)
+    await rig.queue.flushDirect(neverAborted)
+  }
+
+  test.each([400, 500])(
+    'waits neither for a recovery that gets HTTP %i, nor for its backoff',
+    async (status) => {
+      const rig = await start()
+      rig.answer = refuseRecoveries(status)
+      for (const [n, recovers] of [false, true, false].entries()) await send(rig, n, recovers)
+      expect(rig.batches.flat()).toEqual(['writes ERROR', 'writes ERROR'])
+      // The old recovery would end the new outage.
+      expect(rig.queue.hasUnsentDirect).toBe(false)
+    },
+  )
+
+  test.each([400, 503])('keeps its order and loses nothing while all get HTTP %i', async (status) => {
+    const rig = await start()
+    rig.answer = () => status
+    for (const [n, recovers] of [false, true, false].entries()) await send(rig, n, recovers)
+    rig.answer = () => 200
+    rig.skip(20_000)
+    await rig.queue.flushDirect(neverAborted)
+    expect(rig.batches.flat()).toEqual(['writes ERROR', 'writes resolved', 'writes ERROR'])
+  })
+
+  test('honors a Retry-After', async () => {
+    const rig = await start()
+    rig.answer = () => 429
+    for (const [n, recovers] of [false, true, false].entries()) await send(rig, n, recovers)
+    expect(rig.requests).toHaveLength(1)
+  })
 })
