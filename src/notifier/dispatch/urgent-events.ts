@@ -10,6 +10,8 @@ export interface UrgentSubject {
   readonly subject: string
   notifications: readonly Notification[]
   trouble?: Trouble | undefined
+  /** Set if an event has joined since the last failure. It does not wait for the backoff. */
+  hasNew?: true | undefined
 }
 
 type StoredState = [waiting?: UrgentSubject[], taken?: [subject: string, eventId: string][]]
@@ -48,6 +50,7 @@ export class UrgentEvents {
     const entry = known ?? { subject, notifications: [] }
     const all = [...entry.notifications, notification]
     entry.notifications = all.slice(-MAX_EVENTS_PER_SUBJECT)
+    if (entry.trouble) entry.hasNew = true
     const subjects = known ? this.waiting : [...this.waiting, entry]
     this.waiting = subjects.slice(-MAX_SUBJECTS)
     const evicted = subjects.slice(0, -MAX_SUBJECTS).flatMap(({ notifications }) => notifications)
@@ -57,6 +60,7 @@ export class UrgentEvents {
   /** Removes the leading events of a subject. @param problem why the next one has failed, if it has */
   settle(entry: UrgentSubject, count: number, problem: string | undefined): void {
     entry.notifications = entry.notifications.slice(count)
+    entry.hasNew = undefined
     const since = entry.trouble?.since ?? Date.now()
     entry.trouble = problem === undefined ? undefined : { problem, since }
     const others = this.waiting.filter((other) => other !== entry)

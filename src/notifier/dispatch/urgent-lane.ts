@@ -1,6 +1,6 @@
 import type { StoredAlert, StoredCondition } from '../../protocol/alerts/alert.ts'
 import type { DeliveryRecord } from '../../protocol/alerts/notifications.ts'
-import type { Event } from '../channel.ts'
+import type { Event, Notification } from '../channel.ts'
 import type { DeliveryOutcome } from '../duties/delivery-duty.ts'
 import { isCursorBefore, parseCursor } from '../store/cursor.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
@@ -9,6 +9,7 @@ import { isTrackedByDamper } from './cluster-damper.ts'
 import type { EventProgress } from './event-progress.ts'
 import { MAX_ROUND_MS } from './isolation.ts'
 import type { ReceiverSender } from './receiver-sender.ts'
+import { sendSuperseding } from './superseding.ts'
 import type { UrgentSubject } from './urgent-events.ts'
 
 /**
@@ -77,8 +78,9 @@ export class UrgentLane {
 
   listDue({ urgent }: EventProgress): UrgentSubject[] {
     if (this.sender.isWaiting) return []
-    const fresh = urgent.waiting.filter(({ trouble }) => !trouble)
-    return [...fresh, ...urgent.waiting.filter(({ trouble }) => trouble && this.backoff.isOver)]
+    const isFresh = ({ trouble, hasNew }: UrgentSubject) => !trouble || hasNew
+    const failed = this.backoff.isOver ? urgent.waiting.filter((entry) => !isFresh(entry)) : []
+    return [...urgent.waiting.filter(isFresh), ...failed]
   }
 
   /** Sends each subject on its own, so that a refused one holds up no other. */
@@ -114,18 +116,24 @@ export class UrgentLane {
   ): Promise<string | undefined> {
     const { sender } = this
     const { notifications, trouble } = entry
-    await sender.deps.requireDuty?.()
-    const { accepted, problem, held } = await sender.attempt(notifications, () =>
-      (progress.backlog ?? sender.deps.channel).send(notifications, signal),
-    )
+    const attempt = async (part: readonly Notification[]) => {
+      await sender.deps.requireDuty?.()
+      return sender.attempt(part, () => (progress.backlog ?? sender.deps.channel).send(part, signal))
+    }
+    const mayContinue = () => !signal.aborted && !sender.isWaiting
+    const result = await sendSuperseding(notifications, attempt, mayContinue)
+    const { accepted, held, superseded, waiting, problem } = result
     const tries = this.backoff.failures + 1
-    const sent = notifications.slice(0, accepted).filter((one) => !held?.has(one))
-    const isExpired = problem !== undefined && trouble !== undefined && isTooOld(trouble.since)
-    const expired = isExpired ? notifications.slice(accepted) : []
-    progress.urgent.settle(entry, accepted + expired.length, problem)
+    // The subject may have been failing since before its first waiting event.
+    const isExpired =
+      problem !== undefined &&
+      trouble !== undefined &&
+      isTooOld(Math.max(trouble.since, waiting[0]!.event.time))
+    const lost = isExpired ? [...superseded, { notification: waiting[0]!, problem }] : superseded
+    progress.urgent.settle(entry, accepted.length + lost.length, problem)
     await progress.save(store, progress.cursor, [
-      ...sent.map((one) => sender.toRecord(one, 'sent', tries)),
-      ...expired.map((one) => sender.giveUp(one, tries, problem!)),
+      ...lost.map((one) => sender.giveUp(one.notification, tries, one.problem)),
+      ...accepted.filter((one) => !held.has(one)).map((one) => sender.toRecord(one, 'sent', tries)),
     ])
     return problem
   }

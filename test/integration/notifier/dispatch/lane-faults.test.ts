@@ -7,6 +7,7 @@ import { firing, LedgerRig, RECEIVER } from '../../../support/notifier/ledger-ri
 import { notification } from '../../../support/notifier/receiver.ts'
 import { startStore } from '../../../support/redis.ts'
 
+const HOUR_MS = 3_600_000
 const neverAborted = new AbortController().signal
 
 let redis: Awaited<ReturnType<typeof startStore>>
@@ -107,5 +108,66 @@ describe('the write outage alarm', () => {
     rig.answer = () => 429
     for (const [n, recovers] of [false, true, false].entries()) await send(rig, n, recovers)
     expect(rig.requests).toHaveLength(1)
+  })
+})
+
+describe('an event about a telemetry server', () => {
+  const KEY = 'disk 10.0.0.6'
+  const FAILURE = expect.stringMatching(/disk.* (WARNING|ERROR|CRITICAL)$/)
+
+  async function setState(rig: LedgerRig, state: string, seconds = 3): Promise<void> {
+    await rig.observe([KEY, { state }])
+    await rig.run(seconds)
+  }
+
+  const listRefused = async () =>
+    (await (await redis.reader()).notifications())
+      .filter(({ outcome }) => outcome === 'refused')
+      .map(({ event }) => (event.recovers ? 'recovery' : 'failure'))
+
+  async function startWithFailure(): Promise<LedgerRig> {
+    const rig = await start()
+    await setState(rig, 'ok')
+    await setState(rig, 'low')
+    return rig
+  }
+
+  test.each([400, 500])('supersedes a recovery that gets HTTP %i, during its backoff', async (status) => {
+    const rig = await startWithFailure()
+    rig.answer = refuseRecoveries(status)
+    await setState(rig, 'ok', 40)
+    await setState(rig, 'low')
+    expect(rig.batches.flat()).toEqual([FAILURE, FAILURE])
+    expect(await listRefused()).toEqual(['recovery'])
+    rig.answer = () => 200
+    await rig.run(25)
+    expect(rig.batches.flat()).toHaveLength(2)
+    expect(rig.queue.status.trouble).toBeUndefined()
+  })
+
+  test('is not given up with an older one', async () => {
+    const rig = await startWithFailure()
+    rig.answer = () => 503
+    await setState(rig, 'ok')
+    rig.skip(119 * HOUR_MS)
+    // The log takes its times from the store's clock, which the test does not advance.
+    const stored = JSON.parse(await store.backlog(`${RECEIVER} urgent`))
+    const { notifications } = stored[0][0]
+    const event = {
+      ...notifications[0].event,
+      id: 'later',
+      time: Date.now(),
+      severity: 'ERROR',
+      recovers: false,
+    }
+    notifications.push({ filter: 'default', event })
+    await store.saveBacklog(`${RECEIVER} urgent`, JSON.stringify(stored))
+    rig.failOver()
+    rig.skip(2 * HOUR_MS)
+    await rig.run(10)
+    expect(await listRefused()).toEqual(['recovery'])
+    rig.answer = () => 200
+    await rig.run(20)
+    expect(rig.batches.flat()).toEqual([FAILURE, FAILURE])
   })
 })
