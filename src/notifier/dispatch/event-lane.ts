@@ -9,7 +9,7 @@ import { HELD_RECHECK_MS, isHolding } from './backlog-records.ts'
 import { Backoff, findOldestTrouble, type Trouble } from './backoff.ts'
 import { ClusterDamper, isTrackedByDamper, listReleased } from './cluster-damper.ts'
 import { EventProgress } from './event-progress.ts'
-import { type EventPage, EventReader } from './event-reader.ts'
+import { type EventPage, EventReader, getGapSubject } from './event-reader.ts'
 import { hasTimedOut } from './isolation.ts'
 import { MAX_BATCH_SIZE, type ReceiverSender } from './receiver-sender.ts'
 import type { ReceiverRoute } from './routing.ts'
@@ -109,6 +109,7 @@ export class EventLane {
    */
   async step(store: NotifierStore, alerts: Step['alerts'], signal: AbortSignal): Promise<boolean> {
     const step = await this.begin(store, alerts)
+    await this.joinGaps(step, signal)
     const startedAt = performance.now()
     const urgent = await this.urgent.step(store, step.progress, signal)
     if (urgent) this.outcomes.push(urgent)
@@ -168,6 +169,15 @@ export class EventLane {
     progress.cursor = page.end
   }
 
+  /** Passes over what was lost during the backoff before the warning is sent, or it would need a second. */
+  private async joinGaps(step: Step, signal: AbortSignal): Promise<void> {
+    const { store, progress, alerts } = step
+    const gapSubject = getGapSubject(this.sender.deps.integration)
+    if (!this.urgent.listDue(progress).some(({ subject }) => subject === gapSubject)) return
+    const { gap, end } = await this.reader.read(store, progress, !alerts)
+    if (gap) await this.reportGap(step, gap, end, signal)
+  }
+
   private async reportGap(
     step: Step,
     gap: Event,
@@ -175,7 +185,8 @@ export class EventLane {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { store, progress, alerts } = step
-    const records = await this.sendOne(step, gap, signal)
+    // A warning that still waits covers this gap too, because it names only the start.
+    const records = progress.urgent.find(gap.subject) ? [] : await this.sendOne(step, gap, signal)
     if (!records) return false
     if (this.hasUrgentLane(step)) await this.urgent.takeLostRecoveries(store, progress, alerts!, gap)
     await progress.save(store, end, records)

@@ -25,6 +25,8 @@ export interface EventPage {
   readonly isPastRestore?: boolean
 }
 
+export const getGapSubject = (integration: string): string => `Cluster cluster gap ${integration}`
+
 /** Reads one receiver's events from the change log, and finds the gaps in it. */
 export class EventReader {
   private readonly deps: ReceiverQueueDeps
@@ -107,7 +109,7 @@ export class EventReader {
       type: 'Cluster',
       severity: 'WARNING',
       message: `CLUSTER: ${integration} may have missed notifications since ${since}: ${cause} before they were sent`,
-      subject: `Cluster cluster gap ${integration}`,
+      subject: getGapSubject(integration),
       recovers: false,
       isOneTime: true,
     }

@@ -171,3 +171,19 @@ describe('an event about a telemetry server', () => {
     expect(rig.batches.flat()).toEqual([FAILURE, FAILURE])
   })
 })
+
+test('an outage that outlasts the log is one warning, however often the log is trimmed', async () => {
+  const rig = await start()
+  rig.answer = () => 503
+  rig.skip(HOUR_MS)
+  for (const host of ['leaf01', 'leaf02', 'leaf03', 'leaf04']) {
+    await rig.rotten(host)
+    await rig.run(25)
+    await redis.admin.hset(keys.cluster, 'log-lost', await store.lastEntryId())
+    await redis.admin.xtrim(keys.log, 'MAXLEN', 0)
+  }
+  rig.answer = () => 200
+  rig.skip(20_000)
+  await rig.run(25)
+  expect(rig.batches.flat()).toEqual([`Cluster cluster gap ${RECEIVER} WARNING`])
+})
