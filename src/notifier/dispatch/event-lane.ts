@@ -148,7 +148,8 @@ export class EventLane {
         this.outcomes.push({ kind: 'idle' })
       return hasMore
     }
-    const mayWait = !this.isDutyMoving() && !progress.urgent.trouble
+    // A retry has gathered its events during the backoff.
+    const mayWait = this.backoff.failures === 0 && !this.isDutyMoving() && !progress.urgent.trouble
     const isGathering = mayWait && performance.now() - this.gatheringSince! < GROUP_WAIT_MS
     if (!hasMore && events.length < MAX_BATCH_SIZE && isGathering) return false
     this.gatheringSince = undefined

@@ -187,3 +187,13 @@ test('an outage that outlasts the log is one warning, however often the log is t
   await rig.run(25)
   expect(rig.batches.flat()).toEqual([`Cluster cluster gap ${RECEIVER} WARNING`])
 })
+
+test('plain events are retried as soon as the backoff ends, so the queue does not spin', async () => {
+  const rig = await start()
+  rig.answer = () => 503
+  await rig.rotten('leaf01')
+  await rig.run(2)
+  expect([rig.requests.length, rig.queue.getDelayMs(true)]).toEqual([1, 0])
+  await rig.step()
+  expect([rig.requests.length, rig.queue.getDelayMs(true)]).toEqual([2, 2000])
+})
