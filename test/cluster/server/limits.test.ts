@@ -83,6 +83,7 @@ test('the server has each change exactly once afterward', async () => {
 
 // After the comparison, because the log lacks the changes that are given up.
 test('a node over its row limit gives up a table until the limit is raised', async () => {
+  await cluster.startHistory()
   await cluster.load(2)
   await run('set limit rows 10')
   await until('the server shows it', async () =>
@@ -95,5 +96,8 @@ test('a node over its row limit gives up a table until the limit is raised', asy
   await until(
     'the table is current',
     async () => !/UNREADABLE/.test((await run('load1 show interfaces')).err),
+  )
+  await until('the history has the gap', async () =>
+    /^LOST: .* load1 \(table link from \S+ to 2/m.test((await run('load1 show interfaces changes')).err),
   )
 })
