@@ -6,14 +6,13 @@ import { untilAborted } from '../base/platform/daemon/background-loop.ts'
 import type { Logger } from '../base/platform/log.ts'
 import type { InstallPaths } from '../base/platform/paths.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../protocol/core/heartbeat-timing.ts'
 import { ipSchema } from '../protocol/values/schemas.ts'
 import { NOTIFIER_USER, REDIS_PORT } from '../store/client/constants.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import { createNotifierConnection, type StoreHandle } from '../store/client/local-connection.ts'
 import { logInToMember, type MemberDirectory } from '../store/ingest/member-login.ts'
 import { NotifierStateFile } from './state-file.ts'
-import { readWriteRefusal } from './write-state.ts'
+import { isHeartbeatFresh, readWriteRefusal } from './write-state.ts'
 
 /** A slow master gets this long for each step, although nothing waits that long for it. */
 const RESPONSE_TIMEOUT_MS = 5000
@@ -166,6 +165,6 @@ async function requireWrites(store: StoreHandle): Promise<PeerWrites> {
     readWriteRefusal(store),
   ])
   if (role !== 'master' || refusal !== undefined) throw new Error('it accepts no writes')
-  const isFresh = Math.abs(1000 * Number(seconds) - Number(heartbeat)) < MASTER_HEARTBEAT_STALE_MS
+  const isFresh = isHeartbeatFresh(Number(heartbeat), 1000 * Number(seconds))
   return isFresh ? { writableSince: Number(writableSince) } : {}
 }

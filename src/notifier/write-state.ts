@@ -1,5 +1,6 @@
 import { errorMessage } from '../base/platform/log.ts'
 import type { ClusterView } from '../protocol/cluster/local-api.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../protocol/core/heartbeat-timing.ts'
 import {
   isRedisUnresponsive,
   isWriteOutage,
@@ -88,11 +89,16 @@ export function getWriteOutageReason(view: ClusterView): string | undefined {
   return `the cluster has no master, or the master is not responding${damage}${denial}`
 }
 
+/** Both times are in epoch milliseconds, by the master's clock, which may have been set back. */
+export const isHeartbeatFresh = (heartbeatMs: number, now: number): boolean =>
+  Math.abs(now - heartbeatMs) < MASTER_HEARTBEAT_STALE_MS
+
 /** Returns why a master refuses writes, if it does. */
 export async function readWriteRefusal({ redis, keys }: StoreHandle): Promise<string | undefined> {
-  const [reply, servers] = await Promise.all([
+  const [reply, [servers, fence, heartbeat], [seconds]] = await Promise.all([
     redis.info('replication', 'persistence', 'memory'),
-    redis.hget(keys.cluster, 'servers'),
+    redis.hmget(keys.cluster, 'servers', 'fence', 'marker-time'),
+    redis.time(),
   ])
   const info = new RedisInfo(reply)
   const hasReplica = filterResponsiveReplicas(info.listOnlineReplicas()).length > 0
@@ -101,6 +107,9 @@ export async function readWriteRefusal({ redis, keys }: StoreHandle): Promise<st
     (servers?.includes(' ') && !hasReplica && 'no-writes-replica') ||
     (info.isMemoryFull() && 'no-writes-memory')
   if (code) return serverStatuses.format(serverStatuses.create(code))
+  // The test write passes the fence, which only the master's cts-auth lifts. While that runs, it is brief.
+  if (fence && !isHeartbeatFresh(Number(heartbeat), 1000 * Number(seconds)))
+    return "a restore is rejecting the agents' writes, and the master's cts-auth is not completing it"
   // Without arguments this changes nothing, but Redis refuses or suspends it like any write.
   return redis.call('FCALL', 'netq_observe', 0).then(
     () => undefined,

@@ -42,7 +42,10 @@ beforeAll(async () => {
   peer = await startStore()
 })
 afterAll(() => peer.stop())
-beforeEach(() => setClusterFields({ 'marker-time': Date.now(), 'writable-since': 7, servers: '' }))
+beforeEach(async () => {
+  await peer.admin.hdel(buildStoreKeys(peer.secrets.prefix).cluster, 'fence')
+  await setClusterFields({ 'marker-time': Date.now(), 'writable-since': 7, servers: '' })
+})
 
 interface Scenario {
   readonly fields?: object
@@ -54,6 +57,8 @@ interface Scenario {
 test.each<[string, Scenario, object | undefined]>([
   ['a master that writes', {}, { writableSince: 7 }],
   ['a master whose cts-auth writes no heartbeats', { fields: { 'marker-time': 1 } }, {}],
+  ['a master during a restore', { fields: { fence: 'a' } }, { writableSince: 7 }],
+  ['a master whose cts-auth has abandoned a restore', { fields: { fence: 'a', 'marker-time': 1 } }, undefined],
   ['a master without replicas', { fields: WITHOUT_REPLICAS }, undefined],
   ['a server with another certificate', { pin: 'AB' }, undefined],
   ['a reinstalled server', { secrets: deriveSecrets('cd'.repeat(32)) }, undefined],
