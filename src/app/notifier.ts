@@ -45,6 +45,7 @@ import {
 import {
   findWriteProblem,
   getWriteOutageReason,
+  isHeartbeatFresh,
   mayWriteLocally,
   readWriteRefusal,
   trustsOtherMaster,
@@ -77,6 +78,7 @@ const FLUSH_TIMEOUT_MS = 1000
 const MAX_CLOCK_OFFSET_MS = 15_000
 /** Stands for a standalone server that has no address of its own. */
 const UNKNOWN_ADDRESS = '127.0.0.1'
+const NO_HEARTBEAT_REASON = "the master's cts-auth is down or stuck"
 const NO_SETTINGS: VersionedSettings = { version: 0, text: '' }
 
 interface LocalState {
@@ -118,6 +120,8 @@ export class Notifier {
   private readonly observer: StatusChangeObserver
   private readonly channelObserver = new ChannelObserver()
   private alarm = new WriteOutageAlarm()
+  /** For a master that accepts writes without its cts-auth. No server records any status meanwhile. */
+  private heartbeatAlarm = new WriteOutageAlarm(undefined, 'heartbeat')
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: DeliveryRecordBuffer
   private readonly checks: CheckSource
@@ -127,6 +131,7 @@ export class Notifier {
   private readonly fallbackSettings: SettingsCache
   private readonly savedSettings: NotifierStateFile<VersionedSettings>
   private readonly savedAlarm: NotifierStateFile<WriteOutage>
+  private readonly savedHeartbeatAlarm: NotifierStateFile<WriteOutage>
   private readonly peerProbe: PeerWriteProbe
   private hasReceivers = false
   /** False while the cluster may still be starting. */
@@ -157,6 +162,7 @@ export class Notifier {
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
     this.savedSettings = new NotifierStateFile(deps.paths.notifierSettings, deps.log)
     this.savedAlarm = new NotifierStateFile(deps.paths.notifierAlarm, deps.log)
+    this.savedHeartbeatAlarm = new NotifierStateFile(deps.paths.notifierHeartbeatAlarm, deps.log)
     this.peerProbe = new PeerWriteProbe({
       paths: deps.paths,
       log: deps.log,
@@ -209,6 +215,7 @@ export class Notifier {
 
   start(): void {
     this.alarm = new WriteOutageAlarm(this.savedAlarm.read())
+    this.heartbeatAlarm = new WriteOutageAlarm(this.savedHeartbeatAlarm.read(), 'heartbeat')
     this.pendingRecords.load()
     const { paths, log } = this.deps
     const { watcher, roster } = this
@@ -258,7 +265,13 @@ export class Notifier {
     await this.watcher.close()
     this.masters.close()
     this.local.close()
-    const files = [this.savedSettings, this.savedAlarm, this.peerProbe, this.pendingRecords]
+    const files = [
+      this.savedSettings,
+      this.savedAlarm,
+      this.savedHeartbeatAlarm,
+      this.peerProbe,
+      this.pendingRecords,
+    ]
     await Promise.all(files.map(({ written }) => written))
   }
 
@@ -397,14 +410,18 @@ export class Notifier {
     const found = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
     // The fault may be this server's alone: it is cut off, or its cts-auth or its Redis is down.
     if (found) this.mayBeCutOff = !trustsOtherMaster(view)
-    const isRefuted = found && this.mayBeCutOff && (await this.peerProbe.findWrites(mayWriteLocally(view)))
-    const problem = isRefuted ? undefined : found
+    const writes =
+      found && this.mayBeCutOff ? await this.peerProbe.findWrites(mayWriteLocally(view)) : undefined
+    const problem = writes ? undefined : found
+    const lacksHeartbeat = writes
+      ? writes.writableSince === undefined
+      : !view && local?.master === true && !isHeartbeatFresh(local.health.markerTime, Date.now())
     // A stall makes requests time out whose responses have arrived, and outdates those that were read.
-    this.stalledPolls = problem && stalls.hasStalled() ? this.stalledPolls + 1 : 0
+    this.stalledPolls = (problem || lacksHeartbeat) && stalls.hasStalled() ? this.stalledPolls + 1 : 0
     if (this.stalledPolls > 0 && this.stalledPolls <= MAX_DISCARDED_POLLS) return
     this.hasSeenWrites ||= problem === undefined
     const isCertain = problem?.isCertain === true && this.hasSeenWrites
-    this.updateAlarm(problem?.reason, isCertain)
+    this.updateAlarms(problem?.reason, isCertain, lacksHeartbeat)
   }
 
   /**
@@ -427,20 +444,35 @@ export class Notifier {
    */
   private async withdrawAlarm(acceptsWrites: boolean): Promise<void> {
     this.alarm.suspend(this.dispatcher.hasUnsentDirect)
+    this.heartbeatAlarm.suspend(this.dispatcher.hasUnsentDirect)
     this.dispatcher.dropDirectFailures()
     if (!acceptsWrites) return
     if (!this.hasReceivers) await this.applySavedSettings()
-    this.updateAlarm(undefined)
+    this.updateAlarms(undefined)
   }
 
   /** @param reason undefined if writes succeed */
-  private updateAlarm(reason: string | undefined, isCertain?: boolean): void {
-    const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now(), isCertain)
-    if (event) this.dispatcher.sendDirect(event)
-    if (!this.dispatcher.releaseDirect(Date.now(), reason === undefined)) this.alarm.ended = undefined
-    const { reported, ended } = this.alarm
-    const unsent = this.dispatcher.hasUnsentDirect && ({ isUnsent: true } as const)
-    this.savedAlarm.write(reported ? { ...reported, ...unsent } : ended)
+  private updateAlarms(reason: string | undefined, isCertain?: boolean, lacksHeartbeat = false): void {
+    const { alarm, heartbeatAlarm, dispatcher, lastHeartbeatMs } = this
+    const now = Date.now()
+    const events = [alarm.evaluate(reason, lastHeartbeatMs, now, isCertain)]
+    if (reason === undefined) {
+      const heartbeatReason = lacksHeartbeat ? NO_HEARTBEAT_REASON : undefined
+      // The longer delay outlasts a restart of cts-auth.
+      events.push(heartbeatAlarm.evaluate(heartbeatReason, lastHeartbeatMs, now, false))
+    } else {
+      // Without writes there are no heartbeats, whether or not cts-auth works.
+      heartbeatAlarm.suspend(false)
+    }
+    for (const event of events) if (event) dispatcher.sendDirect(event)
+    if (!dispatcher.releaseDirect(now, reason === undefined)) {
+      alarm.ended = undefined
+      heartbeatAlarm.ended = undefined
+    }
+    const unsent = dispatcher.hasUnsentDirect && ({ isUnsent: true } as const)
+    const toSaved = ({ reported, ended }: WriteOutageAlarm) => (reported ? { ...reported, ...unsent } : ended)
+    this.savedAlarm.write(toSaved(alarm))
+    this.savedHeartbeatAlarm.write(toSaved(heartbeatAlarm))
   }
 
   private writeStatus(sends: boolean): void {

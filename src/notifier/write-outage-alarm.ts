@@ -12,6 +12,9 @@ export interface WriteOutage {
   readonly isUnsent?: true
 }
 
+/** What has stopped: all writes, or only the master's heartbeat. It begins the events' IDs. */
+type AlarmKey = 'writes' | 'heartbeat'
+
 /** Longer than a normal failover, which should not raise the alarm. */
 const ALARM_DELAY_MS = 8000
 /** Longer than a cold start or a restart of cts-auth, and short enough to page within 30 s on slow polls. */
@@ -27,12 +30,14 @@ export class WriteOutageAlarm {
   reported: WriteOutage | undefined
   /** The last outage that ended. It is saved while its recovery is held, so that a restart sends that. */
   ended: WriteOutage | undefined
+  private readonly key: AlarmKey
   private since: number | undefined
   /** The heartbeat time when the outage was first seen. A later one could be from after the recovery. */
   private heartbeatAtStart = 0
 
   /** @param reported the outage that a previous process reported */
-  constructor(reported?: WriteOutage) {
+  constructor(reported?: WriteOutage, key: AlarmKey = 'writes') {
+    this.key = key
     this.reported = reported
   }
 
@@ -67,7 +72,7 @@ export class WriteOutageAlarm {
       const { since, reason: cause, until = now } = reported
       this.ended = { since, reason: cause, until }
       const resumed = { taken: true, reason: null, since: until }
-      return toWriteStateEvent({ taken: false, reason: cause, since }, resumed, since, now)
+      return toWriteStateEvent(this.key, { taken: false, reason: cause, since }, resumed, since, now)
     }
     // A clock that is set back must not postpone the alarm.
     this.since = Math.min(this.since ?? now, now)
@@ -78,7 +83,7 @@ export class WriteOutageAlarm {
     const since = open?.since ?? (this.heartbeatAtStart || this.since)
     this.reported = { since, reason }
     const writable = { taken: true, reason: null, since: 0 }
-    return toWriteStateEvent(writable, { taken: false, reason, since }, since, now)
+    return toWriteStateEvent(this.key, writable, { taken: false, reason, since }, since, now)
   }
 }
 
@@ -97,8 +102,14 @@ export const isFalseAlarm = (since: number, writableSince: number): boolean =>
 
 type WriteState = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
 
-function toWriteStateEvent(before: WriteState, after: WriteState, since: number, now: number): Event {
-  const change = { hostname: CLUSTER_PSEUDO_HOST, key: 'writes', before, after }
-  const id = `writes-${since}${after.taken ? '-end' : ''}`
+function toWriteStateEvent(
+  key: AlarmKey,
+  before: WriteState,
+  after: WriteState,
+  since: number,
+  now: number,
+): Event {
+  const change = { hostname: CLUSTER_PSEUDO_HOST, key, before, after }
+  const id = `${key}-${since}${after.taken ? '-end' : ''}`
   return { id, ...draftToEvent(CLUSTER_PSEUDO_HOST, now, clusterChangeToEvent(change)!) }
 }

@@ -83,6 +83,8 @@ export function resolvePaths(root: string) {
     auditSpool: under('var/lib/cts/audit-spool.json'),
     /** The write outage that the notifier has already reported. */
     notifierAlarm: under('var/lib/cts/notifier/alarm.json'),
+    /** Likewise, the outage of the master's cts-auth. */
+    notifierHeartbeatAlarm: under('var/lib/cts/notifier/heartbeat-alarm.json'),
     /** A copy of the notifier's settings, for alarms while no Redis runs. */
     notifierSettings: under('var/lib/cts/notifier/settings.json'),
     /** The other members' addresses, which the notifier asks while cts-auth is down. */

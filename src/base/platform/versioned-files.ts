@@ -33,7 +33,11 @@ export const VERSIONED_FILES_BY_DAEMON = {
     agentProbes: 'agent-probes',
     agentServers: 'known-servers',
   },
-  'netq-notifier': { notifierAlarm: 'notifier-alarm', notifierUnrecorded: 'notifier-unrecorded' },
+  'netq-notifier': {
+    notifierAlarm: 'notifier-alarm',
+    notifierHeartbeatAlarm: 'notifier-alarm',
+    notifierUnrecorded: 'notifier-unrecorded',
+  },
   'netq-stats-pushd': { influxPassword: 'influx-password', grafanaPassword: 'influx-password' },
 } as const satisfies Partial<Record<ServiceName, Partial<Record<FileKey, StorageFormat>>>>
 

@@ -231,6 +231,7 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   if (kind === 'server') return toServerEvent(buildAs('server-status'), ip, change)
   if (kind === SERVER_LIST_KEY) return toServerListEvent(buildEvent, change)
   if (kind === 'writes') return toWritesEvent(buildAs('write-outage'), change)
+  if (kind === 'heartbeat') return toHeartbeatEvent(buildAs('server-status'), change)
   if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildState, kind, ip, change)
   if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildState, ip || undefined, change)
   if (kind === AUDIT_SYSLOG_KEY) return toAuditSyslogEvent(buildEvent, change)
@@ -340,6 +341,19 @@ function toWritesEvent(buildEvent: EventBuilder, { before, after }: TableChange)
   const outage = formatOutageLength(before, after)
   const text = `writes are taken again${outage ? ` after an outage of ${outage}` : ''}`
   return buildEvent('INFO', `${text}; agents are sending their spooled changes`, true)
+}
+
+/** Its kind is not that of a write outage, which it would damp as a repeat. */
+function toHeartbeatEvent(buildEvent: EventBuilder, { before, after }: TableChange) {
+  if (typeof before?.taken !== 'boolean' || typeof after?.taken !== 'boolean' || before.taken === after.taken)
+    return undefined
+  if (!after.taken) {
+    const text = `the status of nodes and servers is not evaluated${formatDetail(after, 'reason')}`
+    return buildEvent('CRITICAL', `${text}; agents still write, but a node that fails may not be reported`)
+  }
+  const outage = formatOutageLength(before, after)
+  const text = `the master's cts-auth works again${outage ? ` after an outage of ${outage}` : ''}`
+  return buildEvent('INFO', `${text}; the status of nodes and servers is evaluated`, true)
 }
 
 /** Formats the time between the starts of two states, such as `1m:5s`. */

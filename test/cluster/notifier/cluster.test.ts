@@ -355,6 +355,27 @@ describe('notifier in a cluster', () => {
     await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped: no master can be found/)
   })
 
+  test("reports that the master's cts-auth is down, but not its restart", async () => {
+    await startCluster()
+    await addWebhook('ts01')
+    await waitForBaseline(cluster.addresses)
+    const { services } = cluster.getServer('ts01')
+    const listAlarms = () => receiver.events.filter(({ id }) => /^(heartbeat|writes)-/.test(id))
+    await services.stop('cts-auth')
+    await services.start('cts-auth')
+    // Longer than a stale heartbeat, the alarm's delay and a poll.
+    await delay(25_000)
+    expect(listAlarms()).toEqual([])
+    await services.stop('cts-auth')
+    await waitForEvent('the outage is reported', /not evaluated: the master's cts-auth is down/)
+    // After a shorter outage, the recovery waits for 5 minutes.
+    await delay(65_000)
+    await services.start('cts-auth')
+    await waitForEvent('the recovery is reported', /^CLUSTER: the master's cts-auth works again/)
+    const ids = [...new Set(listAlarms().map(({ id }) => id))]
+    expect(ids).toEqual([expect.stringMatching(/^heartbeat-\d+$/), `${ids[0]}-end`])
+  }, 240_000)
+
   test('reports a write outage when every Redis hangs', async () => {
     await startCluster()
     await addWebhook('ts01')

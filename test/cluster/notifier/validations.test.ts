@@ -193,4 +193,5 @@ test('a backup directory that hangs on every server costs the backups and one al
   await delay(32_000)
   for (const daemon of daemons) process.kill(daemon!.pid, 'SIGCONT')
   expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toEqual([])
+  expect(receiver.events.some(({ id }) => /^heartbeat-\d+$/.test(id))).toBe(true)
 }, 500_000)

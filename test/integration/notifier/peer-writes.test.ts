@@ -58,7 +58,11 @@ test.each<[string, Scenario, object | undefined]>([
   ['a master that writes', {}, { writableSince: 7 }],
   ['a master whose cts-auth writes no heartbeats', { fields: { 'marker-time': 1 } }, {}],
   ['a master during a restore', { fields: { fence: 'a' } }, { writableSince: 7 }],
-  ['a master whose cts-auth has abandoned a restore', { fields: { fence: 'a', 'marker-time': 1 } }, undefined],
+  [
+    'a master whose cts-auth has abandoned a restore',
+    { fields: { fence: 'a', 'marker-time': 1 } },
+    undefined,
+  ],
   ['a master without replicas', { fields: WITHOUT_REPLICAS }, undefined],
   ['a server with another certificate', { pin: 'AB' }, undefined],
   ['a reinstalled server', { secrets: deriveSecrets('cd'.repeat(32)) }, undefined],
@@ -177,4 +181,48 @@ test.each([
     return progress.polls >= lastPoll && receiver.events.length >= ids.length
   })
   expect(receiver.events.map(({ id }) => id)).toEqual(ids.map((id) => expect.stringMatching(id)))
+})
+
+/** Starts a notifier beside a master without heartbeats. `skip` moves its clock, and awaits a poll. */
+async function startWithoutHeartbeats(name: string) {
+  const { notifier, receiver, progress } = await createNotifier(name)
+  await setClusterFields({ 'marker-time': 1 })
+  notifier.start()
+  await until('the notifier has polled', () => progress.polls > 0)
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now(), shouldAdvanceTime: true })
+  const skip = async (ms: number, beats = false) => {
+    const beat = () => beats && setClusterFields({ 'marker-time': vi.getRealSystemTime() })
+    await beat()
+    vi.setSystemTime(Date.now() + ms)
+    const lastPoll = progress.polls + 2
+    await until('the notifier has polled again', async () => {
+      await beat()
+      return progress.polls >= lastPoll
+    })
+  }
+  return { skip, listMessages: () => receiver.events.map(({ message }) => message) }
+}
+
+test('a master that writes without its cts-auth raises one alarm, which damps no write outage', async () => {
+  const { skip, listMessages } = await startWithoutHeartbeats('no-heartbeats')
+  await skip(70_000)
+  await expect
+    .poll(listMessages)
+    .toEqual([expect.stringMatching(/not evaluated: the master's cts-auth is down/)])
+  await setClusterFields(WITHOUT_REPLICAS)
+  await skip(0)
+  await skip(70_000)
+  await expect.poll(() => listMessages().slice(1)).toEqual([expect.stringMatching(/writes have stopped/)])
+  await setClusterFields({ servers: '', 'marker-time': vi.getRealSystemTime() })
+  await skip(70_000, true)
+  await expect
+    .poll(() => listMessages().slice(2))
+    .toEqual([expect.stringMatching(/writes are taken again/), expect.stringMatching(/cts-auth works again/)])
+}, 60_000)
+
+test("a restart of the master's cts-auth raises no alarm", async () => {
+  const { skip, listMessages } = await startWithoutHeartbeats('restart')
+  await skip(3000)
+  await skip(70_000, true)
+  expect(listMessages()).toEqual([])
 })
