@@ -4,8 +4,8 @@ import { z } from 'zod'
 import { parseQuotaReason, type QuotaViolation, quotaReasons } from './messages/quota-reasons.ts'
 
 /**
- * A row takes at most this multiple of its key and text in Redis, plus the overhead. A lower estimate would
- * bring back a table that is then measured, and given up again.
+ * A row takes at most this multiple of its key and text in Redis, plus the overhead. The master scales this
+ * estimate to what it has measured of a given-up table.
  */
 export const ROW_MEMORY_FACTOR = 1.25
 export const ROW_OVERHEAD_BYTES = 128
@@ -16,6 +16,8 @@ export interface GivenUpNotice {
   /** The room that the other tables leave within the host's quotas. */
   readonly freeRows: number
   readonly freeBytes: number
+  /** By table, the share of the estimated memory that its rows count for. It is 1 until they are measured. */
+  readonly scales?: ReadonlyMap<string, number>
 }
 
 /** A table that is or was given up. Times are in epoch milliseconds, by the master's clock. */
@@ -41,11 +43,13 @@ const gapsByTableSchema = z.record(
   }),
 )
 
-/** Parses "<rows> <bytes> <table>...". */
+/** Parses "<rows> <bytes> <table>[:<scale in thousandths>]...". */
 export function parseGivenUpNotice(text = ''): GivenUpNotice | undefined {
-  const [, rows, bytes, names] = /^(\d{1,16}) (\d{1,16}) ([a-z][a-z0-9 -]{0,4095})$/.exec(text) ?? []
+  const [, rows, bytes, names] = /^(\d{1,16}) (\d{1,16}) ([a-z][a-z0-9 :-]{0,4095})$/.exec(text) ?? []
   if (names === undefined) return undefined
-  return { tables: names.split(' '), freeRows: Number(rows), freeBytes: Number(bytes) }
+  const entries = names.split(' ').map((word) => word.split(':'))
+  const scales = new Map(entries.map(([name = '', scale]) => [name, Number(scale) / 1000 || 1]))
+  return { tables: [...scales.keys()], freeRows: Number(rows), freeBytes: Number(bytes), scales }
 }
 
 /** Parses a host's fields `given-up` and `table-gaps`, oldest gap first. */

@@ -38,7 +38,7 @@ export class GivenUpTables {
    * @param measure returns undefined for a table that cannot be sent now
    */
   takeFitting(
-    { freeRows, freeBytes }: GivenUpNotice,
+    { freeRows, freeBytes, scales }: GivenUpNotice,
     measure: (name: string) => TableSize | undefined,
     now = performance.now(),
   ): string[] {
@@ -48,11 +48,8 @@ export class GivenUpTables {
       const isDue = now - (this.resentAt.get(name) ?? Number.NEGATIVE_INFINITY) >= MIN_RESEND_INTERVAL_MS
       const size = isDue ? measure(name) : undefined
       if (!size) return []
-      return {
-        name,
-        rows: size.rows,
-        memory: ROW_MEMORY_FACTOR * size.bytes + ROW_OVERHEAD_BYTES * size.rows,
-      }
+      const estimate = ROW_MEMORY_FACTOR * size.bytes + ROW_OVERHEAD_BYTES * size.rows
+      return { name, rows: size.rows, memory: estimate * (scales?.get(name) ?? 1) }
     })
     const fitting: string[] = []
     let rowsLeft = freeRows

@@ -16,6 +16,8 @@ local MIN_KEEP_MS = 30000
 local MAX_GIVEN_UP_TABLES = 64
 -- The debt of the log's rate limit is waived at most this often, or a host could shed it at will.
 local WAIVER_INTERVAL_MS = 600000
+-- A table that is given up with at most this multiple of the rows that it came back with did not fit then.
+local SAME_SIZE_FACTOR = 1.05
 
 local function count_rows(writer, name)
   return call('HLEN', DATA .. 's:' .. name .. ':' .. writer.host)
@@ -49,12 +51,15 @@ function load_given_up(writer, text)
   count_kept(writer)
 end
 
--- Tells the agent what it has given up, and the room for it: "<rows> <bytes> <table>...".
+-- Tells the agent what it has given up, and the room for it: "<rows> <bytes> <table>[:<scale>]...".
 function add_given_up_reply(reply, writer)
   if not writer.given_up then return reply end
   local rows, bytes = find_room(writer)
   local words = { int(max(0, rows)), int(max(0, bytes)) }
-  for name in pairs(writer.given_up.tables) do words[#words + 1] = name end
+  for name, entry in pairs(writer.given_up.tables) do
+    words[#words + 1] = entry.scale and name .. ':' .. int(entry.scale) or name
+    if not entry.scale then queue_measurement(writer.host) end
+  end
   for i = #reply + 1, 12 do reply[i] = '' end
   reply[13] = concat(words, ' ')
   return reply
@@ -105,12 +110,13 @@ end
 -- Returns the code and value of the limit that the full syncs of given-up tables exceed, and one to stop.
 local function find_oversized_resync(writer, batch)
   local rows = 0
-  local bytes = 0
+  local memory = 0
   local to_stop
   for name, resync in pairs(batch.resyncs or {}) do
     if resync then
       rows = rows + resync.rows
-      bytes = bytes + resync.bytes
+      local scale = (writer.given_up.tables[name].scale or 1000) / 1000
+      memory = memory + scale * estimate_memory(resync.rows, resync.bytes)
       -- One that this batch does not continue may have been abandoned.
       if not to_stop or not batch.tables[name] then to_stop = name end
     end
@@ -118,7 +124,7 @@ local function find_oversized_resync(writer, batch)
   if rows == 0 then return end
   local free_rows, free_bytes, code, limit = find_room(writer)
   if rows > free_rows then return 'rows', writer.quotas.rows, to_stop end
-  if @ROW_MEMORY_FACTOR@ * bytes + @ROW_OVERHEAD_BYTES@ * rows > free_bytes then return code, limit, to_stop end
+  if memory > free_bytes then return code, limit, to_stop end
 end
 
 -- Returns the current table that would have the most rows, or the most memory, after a batch.
@@ -146,8 +152,11 @@ local function give_up(writer, name, code, limit, changed)
   for _ in pairs(given_up.tables) do count = count + 1 end
   local known = given_up.tables[name]
   if not known and count >= MAX_GIVEN_UP_TABLES then return false end
+  local last_gap = decode(call('HGET', writer.key, 'table-gaps') or '{}')[name]
+  local has_misfit = last_gap and last_gap.rows and count_rows(writer, name) <= SAME_SIZE_FACTOR * last_gap.rows
   given_up.tables[name] = { code = code, limit = limit, since = known and known.since or writer.now,
-    from = known and known.from or min(writer.complete or changed, changed) }
+    from = known and known.from or min(writer.complete or changed, changed),
+    scale = known and known.scale, has_misfit = has_misfit or nil }
   writer.given_up = given_up
   save(writer)
   call('DEL', DATA .. 'sync:' .. name .. ':' .. writer.host)
@@ -241,7 +250,9 @@ function save_resyncs(writer, batch)
     if resync and resync.is_complete then
       local gaps = decode(call('HGET', writer.key, 'table-gaps') or '{}')
       gaps[name] = { code = entry.code, limit = entry.limit, from = entry.from, since = entry.since,
-        repairedAt = writer.now }
+        repairedAt = writer.now, rows = resync.rows }
+      -- The last measurement may include the keys that the full sync has collected.
+      writer.usage.is_measured = false
       call('HSET', writer.key, 'table-gaps', cjson.encode(gaps))
       given_up.tables[name] = nil
     else

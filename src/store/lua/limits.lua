@@ -19,6 +19,8 @@ local reset_usage
 local load_usage
 local find_exceeded_limit
 local find_room
+local estimate_memory
+local queue_measurement
 local find_exceeded_size
 local find_exceeded_total
 local charge_batch
@@ -295,10 +297,44 @@ function count_new_host(cluster, now, kind)
   call('HSET', TOTALS, 'hosts', int((call('HGET', TOTALS, 'hosts') or 0) + 1))
 end
 
+function queue_measurement(host)
+  to_measure[host] = true
+end
+
+-- An upper bound. `bytes` counts the keys and the text of the rows.
+function estimate_memory(rows, bytes)
+  return @ROW_MEMORY_FACTOR@ * bytes + @ROW_OVERHEAD_BYTES@ * rows
+end
+
+-- Gives each given-up table a `scale`, once: the measured memory of its kept rows, in thousandths of their
+-- estimate. Both are sampled, so a tenth is taken off, unless the table has just come back and did not fit.
+local function scale_given_up(host, text, sizes)
+  local given_up = decode(text)
+  local has_changed = false
+  for name, entry in pairs(given_up.tables) do
+    if not entry.scale and not entry.rows then
+      local state = DATA .. 's:' .. name .. ':' .. host
+      entry.scale = 1000
+      has_changed = true
+      -- The compact encoding of a small table says nothing about a large one.
+      if sizes[name] and call('OBJECT', 'ENCODING', state) == 'hashtable' then
+        local row_memory = sizes[name] / call('HLEN', state)
+        -- About a mebibyte at most, because many hosts may give up a table at once.
+        local sample = call('HRANDFIELD', state, int(min(1000, math.ceil(2 ^ 20 / row_memory))), 'WITHVALUES')
+        local bytes = 0
+        for i = 1, #sample do bytes = bytes + #sample[i] end
+        local ratio = row_memory / estimate_memory(1, 2 * bytes / #sample)
+        entry.scale = min(1000, math.ceil((entry.has_misfit and 1000 or 900) * ratio))
+      end
+    end
+  end
+  if has_changed then call('HSET', agent_key(host), 'given-up', cjson.encode(given_up)) end
+end
+
 -- Measures a host's row count and memory use.
 local function measure(host)
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'id', 'tables', 'rows', 'size')
+  local fields = call('HMGET', key, 'id', 'tables', 'rows', 'size', 'given-up')
   if not fields[1] then return end
   local names = {}
   local rows = 0
@@ -322,6 +358,7 @@ local function measure(host)
       size = size + sizes[name]
     end
   end
+  if fields[5] then scale_given_up(host, fields[5], sizes) end
   local usage = usage_by_host[host]
   if usage then
     usage.rows, usage.size, usage.sizes = rows, size, sizes

@@ -176,3 +176,48 @@ test('a table is sent again if the store has forgotten that it was given up', as
   await store.admin.multi().hdel(keys.cluster, 'limits').hdel(keys.agent('leaf01'), 'given-up').exec()
   await waitForRoutes(2000)
 })
+
+/** Starts a node whose 2000 routes take this share of the memory quota, and makes them leak. */
+async function leakAtShare(share: number): Promise<void> {
+  limits = 'bytes=100000000'
+  await tend()
+  node.start()
+  await waitForRoutes(10)
+  node.setRoutes(2000)
+  await waitForRoutes(2000)
+  await tend()
+  limits = `bytes=${Math.round(Number(await store.admin.hget(keys.agent('leaf01'), 'size')) / share)}`
+  await tend()
+  node.setRoutes(6000)
+  await until('the table is unknown', isUnknown)
+}
+
+test.each([0.9, 0.98])('a table that took %d of the memory quota returns after a leak', async (share) => {
+  await leakAtShare(share)
+  node.setRoutes(2000)
+  await waitForRoutes(2000)
+  node.changeLink()
+  await expectEachLinkChangeOnce()
+  expect(await isUnknown()).toBe(false)
+})
+
+test('a table just over the memory quota is sent again only once', async () => {
+  await leakAtShare(1.04)
+  node.setRoutes(2000)
+  await waitForRoutes(2000)
+  await tend()
+  node.changeLink()
+  await until('the table is unknown again', isUnknown)
+  await expectEachLinkChangeOnce()
+  await tend()
+  // A new process does not wait before it sends a table again.
+  await node.stop()
+  node.start()
+  node.changeLink()
+  await expectEachLinkChangeOnce()
+  const spooled = node.spooledRouteBatches
+  await delay(2500)
+  expect([node.spooledRouteBatches, await isUnknown()]).toEqual([spooled, true])
+  node.setRoutes(1700)
+  await waitForRoutes(1700)
+})
