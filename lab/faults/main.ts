@@ -2,8 +2,10 @@ import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { buildCommit } from '../cluster/commit-build.ts'
 import { findNetworkBlocker } from '../cluster/netns.ts'
 import { parseOptions, usage } from './options.ts'
+import { prepareResolverFiles } from './testbed/resolver-files.ts'
 
 /** This file is bundled as dist/faults.js. */
 const checkout = dirname(import.meta.dirname)
@@ -24,6 +26,8 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(`faults: ${blocker}. Nothing was started.\n`)
     return 1
   }
+  // The run finds it in the cache. A build needs the machine's name servers, which the run does not have.
+  if (options.release !== undefined) buildCommit(options.release, checkout)
   const folder = mkdtempSync(join(tmpdir(), 'netq-faults-'))
   const programs = join(folder, 'dist')
   mkdirSync(programs)
@@ -31,7 +35,8 @@ async function main(words: readonly string[]): Promise<number> {
     if (/\.c?js$/.test(name)) cpSync(join(import.meta.dirname, name), join(programs, name))
   }
   symlinkSync(join(checkout, 'node_modules'), join(folder, 'node_modules'))
-  const child = spawn(process.execPath, [join(programs, 'fault-run.js'), ...words], {
+  const [command = '', ...args] = prepareResolverFiles(join(folder, 'etc'))
+  const child = spawn(command, [...args, process.execPath, join(programs, 'fault-run.js'), ...words], {
     cwd: checkout,
     stdio: 'inherit',
   })

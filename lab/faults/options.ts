@@ -1,10 +1,11 @@
+import { externalFaults } from './kinds/external/index.ts'
 import { listFaults } from './kinds/index.ts'
 import { pollerFaults } from './kinds/pollers.ts'
 import { HELD_ROTATION } from './plan.ts'
 import { regressionRounds } from './regression-rounds.ts'
 
-/** `short` leaves out the held episode, and `held` the others. */
-const EPISODE_SELECTIONS = ['all', 'short', 'held'] as const
+/** All episodes of a round, or only those of one sort. */
+const EPISODE_SELECTIONS = ['all', 'short', 'external', 'held'] as const
 
 export interface FaultRunOptions {
   readonly minutes: number
@@ -37,7 +38,8 @@ export const usage = `Usage: npm run faults -- [option]...
   --round K        start at round K of the plan, on a fresh cluster
   --rounds M       stop after M rounds
   --devices D      also poll ${MIN_DEVICES} to ${MAX_DEVICES} devices by SNMP, and inject faults into the pollers
-  --episodes E     all (default), short (no fault is held for 30 s) or held (only that fault)
+  --episodes E     all (default), or only the short ones, the external one or the held one:
+                   short, external or held
   --kinds A,B      inject only these kinds of faults
   --regression N   repeat the Nth round of lab/faults/regression-rounds.ts
   --release REV    test the servers and agents of an earlier commit
@@ -69,11 +71,12 @@ export function parseOptions(words: readonly string[]): FaultRunOptions | string
         return reject(`a number from 1 to ${regressionRounds.length}`)
       values[name] = value
     } else if (name === 'episodes') {
-      if (!EPISODE_SELECTIONS.some((selection) => selection === text)) return reject('all, short or held')
+      if (!EPISODE_SELECTIONS.some((selection) => selection === text))
+        return reject('all, short, external or held')
       values[name] = text
     } else if (name === 'kinds') {
       const kinds = (text ?? '').split(',').map((kind) => kind.trim())
-      const known = [...listFaults(true), ...pollerFaults].map(({ kind }) => kind)
+      const known = [...listFaults(true), ...externalFaults, ...pollerFaults].map(({ kind }) => kind)
       if (!kinds.every((kind) => known.includes(kind)))
         return `${reject('kinds of faults')} The kinds are: ${known.join(', ')}.`
       values[name] = kinds
@@ -88,7 +91,9 @@ export function parseOptions(words: readonly string[]): FaultRunOptions | string
 
 /** True if the options narrow the run so that some checks cannot be expected to apply. */
 export function isPartialRun({ rounds, episodes, kinds }: FaultRunOptions): boolean {
-  return rounds < MIN_COMPLETE_ROUNDS || episodes === 'short' || kinds !== undefined
+  return (
+    rounds < MIN_COMPLETE_ROUNDS || episodes === 'short' || episodes === 'external' || kinds !== undefined
+  )
 }
 
 /** Returns the command that repeats one round of this run. */

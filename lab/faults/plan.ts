@@ -40,8 +40,21 @@ export interface HeldEpisode extends Pick<Injection, 'kind' | 'choice'> {
   readonly victimChoice: number
 }
 
+/** The properties of an external fault that planning needs. */
+export interface ExternalFaultSpec extends Pick<FaultSpec, 'kind' | 'hold'> {
+  /** The kinds that must not overlap it, each with the reason. */
+  readonly conflicts?: Readonly<Record<string, string>>
+}
+
+/** One external fault. It lasts for `hold`, and until its checks have applied. */
+export interface ExternalEpisode extends Omit<Injection, 'at'> {
+  /** A fault of the cluster that comes and goes meanwhile. */
+  readonly overlapping?: Injection
+}
+
 export interface RoundPlan {
   readonly episodes: readonly Episode[]
+  readonly external?: ExternalEpisode | undefined
   readonly held?: HeldEpisode | undefined
 }
 
@@ -55,6 +68,8 @@ const PAIR_PROBABILITY = 0.5
 const ATTACK_PROBABILITY = 0.4
 /** Attacks use a separate random stream, so that they do not alter the other faults. */
 const ATTACKER_SEED = 1
+const EXTERNAL_SEED = 3
+const MAX_OVERLAP_DELAY_MS = 10_000
 
 /**
  * Plans the short episodes of a round from the seed and round number alone, so that a failed round can be
@@ -93,7 +108,32 @@ export function planHeldEpisode(
   return { kind, choice: random.between(0, 2 ** 31), victimChoice: random.between(0, 2 ** 31) }
 }
 
-function planInjection(random: Random, { kind, hold: [min, max] }: FaultSpec, at: number): Injection {
+/**
+ * Rounds take turns, so that six of them play every external fault. Returns undefined if there is none.
+ * @param faults one of these may overlap it
+ */
+export function planExternalEpisode(
+  seed: number,
+  round: number,
+  externals: readonly ExternalFaultSpec[],
+  faults: readonly FaultSpec[],
+): ExternalEpisode | undefined {
+  if (externals.length === 0) return undefined
+  const external = externals[(seed + round) % externals.length]!
+  const random = new Random(seed, round, EXTERNAL_SEED)
+  const { kind, hold, choice } = planInjection(random, external, 0)
+  const others = faults.filter((one) => one.exclusive === undefined && !external.conflicts?.[one.kind])
+  if (others.length === 0 || random.next() >= PAIR_PROBABILITY) return { kind, hold, choice }
+  const other = random.pickWeighted(others, ({ weight }) => weight)
+  const overlapping = planInjection(random, other, random.between(0, MAX_OVERLAP_DELAY_MS))
+  return { kind, hold, choice, overlapping }
+}
+
+function planInjection(
+  random: Random,
+  { kind, hold: [min, max] }: Pick<FaultSpec, 'kind' | 'hold'>,
+  at: number,
+): Injection {
   return {
     kind,
     at,

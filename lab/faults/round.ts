@@ -2,18 +2,18 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { errorMessage } from '../../src/base/platform/log.ts'
 import { until } from '../util/until.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'
+import { CanaryChecker } from './checkers/canary.ts'
 import type { CheckResult, RoundChecker } from './checkers/checker.ts'
 import { CONVERGENCE_TIMEOUT_MS } from './checkers/convergence.ts'
-import { DELIVERY_DEADLINE_MS, findDeliveryViolation } from './checkers/delivery.ts'
-import { findDetectionViolation } from './checkers/detection.ts'
-import { isReached } from './checkers/is-reached.ts'
 import type { LivenessChecker } from './checkers/liveness.ts'
 import type { OperatorWatch } from './checkers/operator-watch.ts'
+import type { ReceiverWatch } from './checkers/receiver-watch.ts'
 import { type CheckTally, PROMISE_MS } from './checkers/tally.ts'
+import { runExternalEpisode } from './external-episode.ts'
+import { externalFaults } from './kinds/external/index.ts'
 import type { ActiveFault, Fault } from './kinds/fault.ts'
-import type { Episode, HeldEpisode, Injection, RoundPlan } from './plan.ts'
+import type { Episode, ExternalEpisode, HeldEpisode, Injection, RoundPlan } from './plan.ts'
 import { Random } from './random.ts'
-import { CANARY_HOST } from './testbed/canary.ts'
 import type { Testbed } from './testbed/testbed.ts'
 
 /** Convergence slower than this is reported with its cause. */
@@ -22,8 +22,6 @@ const SLOW_CONVERGENCE_MS = 8000
 const PROPOSAL_TIMEOUT_MS = 60_000
 /** How long after an injection the status may take to say `in order`: TILT mode, and a margin. */
 const ORDER_PATIENCE_MS = 35_000
-/** A second page for one fault would follow the first within this time. */
-const SECOND_PAGE_WAIT_MS = 10_000
 
 export interface RoundResult extends CheckResult {
   readonly faultsDone: number
@@ -35,6 +33,7 @@ export interface RoundDeps {
   readonly checker: RoundChecker
   readonly liveness: LivenessChecker
   readonly watch: OperatorWatch
+  readonly receiverWatch: ReceiverWatch
   readonly tally: CheckTally
   readonly faults: readonly Fault[]
   print(line: string): void
@@ -43,24 +42,33 @@ export interface RoundDeps {
 /** Runs one plan, heals all faults and verifies the result. The tally gets the operator's checks. */
 export class Round {
   private readonly deps: RoundDeps
-  private readonly done: Fault[] = []
+  private readonly canaryChecker: CanaryChecker
+  private readonly done: Pick<Fault, 'restores' | 'fillsAgents'>[] = []
   private readonly problems: string[] = []
   private convergenceMs = 0
 
   constructor(deps: RoundDeps) {
     this.deps = deps
+    this.canaryChecker = new CanaryChecker(deps)
   }
 
-  /** Rejects if verification is impossible. */
-  async run({ episodes, held }: RoundPlan): Promise<RoundResult> {
-    const { testbed, checker, watch } = this.deps
+  /**
+   * Rejects if verification is impossible.
+   * @param isLast called after the faults; true if no round follows
+   */
+  async run({ episodes, external, held }: RoundPlan, isLast: () => boolean): Promise<RoundResult> {
+    const { testbed, checker, watch, receiverWatch } = this.deps
     checker.begin()
     watch.start()
     testbed.deviceChecker?.toggleLinks()
     for (const episode of episodes) await this.runEpisode(episode)
     let healedTime = await this.heal()
+    if (external) {
+      await this.runExternal(external)
+      healedTime = await this.heal()
+    }
     if (held) {
-      await this.startCanary()
+      await testbed.startSwitch(testbed.canary)
       const isRedundancyChecked = await this.runHeldEpisode(held)
       healedTime = await this.heal()
       // What a healed fault leaves behind can be a latent fault too.
@@ -70,29 +78,31 @@ export class Round {
     await watch.checkRecovery(healedTime)
     const recoveredTime = monotonicMs()
     await checker.waitForWrites(recoveredTime, CONVERGENCE_TIMEOUT_MS)
+    await (isLast() ? receiverWatch.checkFinally() : receiverWatch.check())
     await watch.stop()
     return await this.verify()
   }
 
-  /** A port can go down only once it is known to be up. */
-  private async startCanary(): Promise<void> {
-    const { testbed } = this.deps
-    testbed.canary.start()
-    await until('the ports of the canary are stored', async () => {
-      const { out } = await testbed.runNetq(testbed.members[0]!, CANARY_HOST, 'show', 'interfaces', 'swp0')
-      return /swp0 .* up /.test(out)
-    })
-  }
-
   private async runEpisode({ quietMs, injections }: Episode): Promise<void> {
     await delay(quietMs)
-    const inject = async ({ kind, at, hold, choice }: Injection) => {
-      await delay(at)
-      await this.inject(kind, choice, `for ${(hold / 1000).toFixed(1)} s`, () => delay(hold))
-    }
     // Wait for all injections even if one fails, or the other would continue into the next round.
-    for (const settled of await Promise.allSettled(injections.map(inject)))
+    for (const settled of await Promise.allSettled(injections.map((one) => this.runInjection(one))))
       if (settled.status === 'rejected') throw settled.reason
+  }
+
+  private async runInjection({ kind, at, hold, choice }: Injection): Promise<void> {
+    await delay(at)
+    await this.inject(kind, choice, `for ${(hold / 1000).toFixed(1)} s`, () => delay(hold))
+  }
+
+  private async runExternal(episode: ExternalEpisode): Promise<void> {
+    const fault = externalFaults.find(({ kind }) => kind === episode.kind)!
+    const overlap = async (injection: Injection) => {
+      await this.runInjection(injection)
+      await this.heal()
+    }
+    await runExternalEpisode(fault, episode, { ...this.deps, overlap })
+    this.done.push(fault)
   }
 
   /**
@@ -106,7 +116,7 @@ export class Round {
     await this.inject(kind, choice, 'held', async (fault, active) => {
       const injectedTime = monotonicMs()
       const canStore = fault.held !== 'outage' && !fault.blocksAgents
-      await Promise.all([delay(PROMISE_MS), canStore && this.checkDelivery(kind)])
+      await Promise.all([delay(PROMISE_MS), canStore && this.canaryChecker.checkDelivery(kind)])
       if (active.findImpairments) await watch.checkNaming(kind, active.findImpairments)
       await watch.waitForPagingCheck()
       // `in order` promises nothing about the paths of agents.
@@ -140,8 +150,8 @@ export class Round {
     const { testbed, checker, watch, tally, print } = this.deps
     const { server, label } = await testbed.pickVictim(new Random(choice), 2 / 3)
     const faultTime = monotonicMs()
-    const canPage = testbed.members.some((ip) => ip !== server.address && testbed.pager!.admits(ip))
-    if (witness !== undefined && canPage) testbed.canary.pause()
+    const canPage = testbed.members.some((ip) => ip !== server.address && testbed.receivers!.admits(ip))
+    const failure = witness !== undefined && canPage ? testbed.canary.failPorts() : undefined
     const powerOn = await testbed.powerOff([server])
     const lostTime = monotonicMs()
     const premise =
@@ -154,46 +164,10 @@ export class Round {
         'redundancy',
         hasResumed ? undefined : `${premise}, but writes stopped when ${label} was lost`,
       )
-    if (witness !== undefined && hasResumed && canPage) await this.checkDetection(faultTime)
-    testbed.canary.resume()
+    if (failure && hasResumed) await this.canaryChecker.checkDetection(failure, faultTime)
+    failure?.repair()
     await watch.waitForPagingCheck()
     return () => powerOn(server)
-  }
-
-  /** Takes a port down, which must page if the agents can write. Some server always reaches the pager. */
-  private async checkDelivery(kind: string): Promise<void> {
-    const { testbed, checker, tally, print } = this.deps
-    const faultTime = monotonicMs()
-    testbed.canary.pause()
-    if (await checker.waitForWrites(faultTime, PROMISE_MS)) {
-      const storedTime = monotonicMs()
-      const listPages = () => this.listCanaryPages(faultTime)
-      if (await isReached(() => listPages().length > 0, DELIVERY_DEADLINE_MS)) {
-        print(`a port that went down meanwhile paged after ${formatSecondsSince(faultTime)}`)
-        await delay(SECOND_PAGE_WAIT_MS)
-      }
-      const pages = listPages().map((time) => time - storedTime)
-      tally.record('delivery', findDeliveryViolation(kind, pages))
-    }
-    testbed.canary.resume()
-  }
-
-  /** Lists the arrival of each distinct page for the canary since a time. */
-  private listCanaryPages(since: number): number[] {
-    return [...this.deps.testbed.pager!.canaryPages.values()].filter((time) => time >= since)
-  }
-
-  private async checkDetection(faultTime: number): Promise<void> {
-    const { tally, print } = this.deps
-    const resumedTime = monotonicMs()
-    const listPages = () => this.listCanaryPages(faultTime)
-    if (await isReached(() => listPages().length > 0, PROMISE_MS)) {
-      print(
-        `the port that went down with it paged after ${((listPages()[0]! - faultTime) / 1000).toFixed(1)} s`,
-      )
-      await delay(SECOND_PAGE_WAIT_MS)
-    }
-    tally.record('detection', findDetectionViolation(listPages().map((time) => time - resumedTime)))
   }
 
   /** Injects, holds and heals one fault. If another active fault prevents it, it is reported and skipped. */

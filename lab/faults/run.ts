@@ -8,12 +8,14 @@ import { monotonicMs } from '../verify/agent-journal.ts'
 import { RoundChecker } from './checkers/checker.ts'
 import { LivenessChecker } from './checkers/liveness.ts'
 import { OperatorWatch } from './checkers/operator-watch.ts'
+import { ReceiverWatch } from './checkers/receiver-watch.ts'
 import { attackFaults } from './kinds/attackers.ts'
+import { externalFaults } from './kinds/external/index.ts'
 import type { Fault } from './kinds/fault.ts'
 import { listFaults } from './kinds/index.ts'
 import { pollerFaults } from './kinds/pollers.ts'
 import { type FaultRunOptions, parseOptions } from './options.ts'
-import { planHeldEpisode, planRound, type RoundPlan } from './plan.ts'
+import { planExternalEpisode, planHeldEpisode, planRound, type RoundPlan } from './plan.ts'
 import { regressionRounds } from './regression-rounds.ts'
 import { Round, type RoundDeps } from './round.ts'
 import { RunSummary } from './summary.ts'
@@ -22,13 +24,13 @@ import { Testbed } from './testbed/testbed.ts'
 const AGENTS = 5
 const CHANGES_PER_SECOND = 25
 /** Ends a round that hangs, so that the run goes on. */
-const ROUND_TIMEOUT_MS = 600_000
+const ROUND_TIMEOUT_MS = 900_000
 /** lab/faults/main.ts copies this file's bundle into the run's directory, and starts it in the checkout. */
 const programs = import.meta.dirname
 const folder = dirname(programs)
 
 /** A testbed and its checkers, which are reused until a round fails. */
-type Session = Pick<RoundDeps, 'testbed' | 'checker' | 'liveness' | 'watch'>
+type Session = Pick<RoundDeps, 'testbed' | 'checker' | 'liveness' | 'watch' | 'receiverWatch'>
 
 async function main(options: FaultRunOptions): Promise<number> {
   const product =
@@ -43,7 +45,8 @@ async function main(options: FaultRunOptions): Promise<number> {
   const end = Date.now() + options.minutes * 60_000
   let session: Session | undefined
   const last = options.round + options.rounds - 1
-  for (let round = options.round; round <= last && Date.now() < end && !stopped; round++) {
+  let isOver = false
+  for (let round = options.round; round <= last && !isOver && !stopped; round++) {
     const startedAt = monotonicMs()
     summary.begin(round)
     try {
@@ -53,7 +56,12 @@ async function main(options: FaultRunOptions): Promise<number> {
         ...(options.devices > 0 ? pollerFaults : []),
       ]
       const deps = { ...session, tally: summary.tally, faults: [...faults, ...attackFaults], print }
-      const run = new Round(deps).run(selectPlan(options, round, faults))
+      // A round decides before its checks whether it is the last, so that the final comparison is among them.
+      const isLast = () => {
+        isOver = round === last || Date.now() >= end
+        return isOver
+      }
+      const run = new Round(deps).run(selectPlan(options, round, faults), isLast)
       const result = await Promise.race([run, interrupted, rejectAfter(ROUND_TIMEOUT_MS)])
       if (!result && !summary.tally.hasViolations) break
       if (!result) throw new Error('the run was interrupted')
@@ -69,6 +77,7 @@ async function main(options: FaultRunOptions): Promise<number> {
       )
     }
     session = undefined
+    isOver ||= Date.now() >= end
   }
   if (session) await close(session)
   return summary.end(folder)
@@ -77,11 +86,17 @@ async function main(options: FaultRunOptions): Promise<number> {
 function selectPlan(options: FaultRunOptions, round: number, available: readonly Fault[]): RoundPlan {
   const { seed, episodes, kinds, regression } = options
   if (regression !== undefined) return regressionRounds[regression - 1]!
-  const faults = available.filter(({ kind }) => kinds?.includes(kind) ?? true)
-  if (faults.length === 0) throw new Error('none of these kinds is available; see --devices and libfaketime')
+  const isChosen = ({ kind }: Pick<Fault, 'kind'>) => kinds?.includes(kind) ?? true
+  const faults = available.filter(isChosen)
+  const externals = externalFaults.filter(isChosen)
+  if (faults.length + externals.length === 0)
+    throw new Error('none of these kinds is available; see --devices and libfaketime')
+  const includes = (sort: typeof episodes) => episodes === 'all' || episodes === sort
+  const attacks = kinds ? [] : attackFaults
   return {
-    episodes: episodes === 'held' ? [] : planRound(seed, round, faults, kinds ? [] : attackFaults),
-    held: episodes === 'short' ? undefined : planHeldEpisode(seed, round, faults),
+    episodes: includes('short') && faults.length > 0 ? planRound(seed, round, faults, attacks) : [],
+    external: includes('external') ? planExternalEpisode(seed, round, externals, faults) : undefined,
+    held: includes('held') ? planHeldEpisode(seed, round, faults) : undefined,
   }
 }
 
@@ -116,7 +131,8 @@ async function openSession(
     const checker = new RoundChecker(testbed)
     await checker.waitForProgress(1, 20_000)
     const watch = new OperatorWatch(testbed, checker, summary.tally)
-    return { testbed, checker, watch, liveness: new LivenessChecker(testbed) }
+    const receiverWatch = new ReceiverWatch(testbed, summary.tally)
+    return { testbed, checker, watch, receiverWatch, liveness: new LivenessChecker(testbed) }
   } catch (error) {
     await testbed.end(join(folder, `round-${round}`))
     throw error

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs } from '../verify/agent-journal.ts'
-import { CheckTally } from './checkers/tally.ts'
+import { CheckTally, EXTERNAL_CHECKS } from './checkers/tally.ts'
 import { type FaultRunOptions, formatRerunCommand, isPartialRun } from './options.ts'
 import type { RoundResult } from './round.ts'
 
@@ -99,7 +99,10 @@ export class RunSummary {
         `Longest write gap ${this.gap} ms, slowest convergence ${this.convergenceMs} ms.\n` +
         `Checks applied: ${this.tally.formatCounts()}.\n`,
     )
-    const unapplied = isPartialRun(this.options) ? [] : this.tally.listUnapplied()
+    const unplanned: readonly string[] = this.options.episodes === 'held' ? EXTERNAL_CHECKS : []
+    const unapplied = isPartialRun(this.options)
+      ? []
+      : this.tally.listUnapplied().filter((check) => !unplanned.includes(check))
     if (unapplied.length > 0)
       this.out.write(`The run failed, because these checks never applied: ${unapplied.join(', ')}.\n`)
     for (const round of this.failed)

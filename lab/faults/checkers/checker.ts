@@ -1,5 +1,5 @@
 import { readSecrets } from '../../../src/base/config/secrets.ts'
-import { parseBatchPayload } from '../../../src/protocol/core/batch.ts'
+import { type ChangeLogEntry, parseBatchPayload } from '../../../src/protocol/core/batch.ts'
 import { until } from '../../util/until.ts'
 import { AgentJournal, monotonicMs } from '../../verify/agent-journal.ts'
 import {
@@ -11,8 +11,8 @@ import {
   verifyState,
 } from '../../verify/log-verifier.ts'
 import { diffDumps, dumpStore, type StoreDump } from '../../verify/store-dump.ts'
-import { CANARY_HOST } from '../testbed/canary.ts'
 import { JournalReader } from '../testbed/journal.ts'
+import { SWITCH_HOSTS } from '../testbed/switch-source.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 import { type AppliedBatches, HistoryChecker } from './history.ts'
 import { isReached } from './is-reached.ts'
@@ -89,6 +89,19 @@ export class RoundChecker {
     this.read()
     const times = [...this.journals.values()].map(({ acknowledgements }) => acknowledgements.at(-1)?.to ?? 0)
     return Math.max(this.since, ...times)
+  }
+
+  /** Returns the longest time without an acknowledgment in a period of this round. */
+  measureWriteGap(from: number, to: number): number {
+    this.read()
+    const all = [...this.journals.values()].flatMap(({ acknowledgements }) => acknowledgements)
+    return findLongestAckGap(all, from, to)
+  }
+
+  /** Reads a host's log entries of this round from one server. */
+  async readLogOf(host: string): Promise<ChangeLogEntry[]> {
+    const { log } = await this.dumpServer(this.testbed.memberServers[0]!)
+    return log.filter((entry) => entry.host === host)
   }
 
   /**
@@ -183,7 +196,7 @@ export class RoundChecker {
       'the replicas are in sync',
       async () => {
         dumps = await Promise.all(this.testbed.memberServers.map((server) => this.dumpServer(server)))
-        if (!this.testbed.deviceChecker && !this.testbed.pager)
+        if (!this.testbed.deviceChecker && !this.testbed.receivers)
           return dumps.every(({ applied }) => applied === dumps[0]!.applied)
         // The pollers and the notifier are not paused, and may have written during the dump.
         const isWhole = ({ length, log }: StoreDump) => length === this.verifiedEntries + log.length
@@ -245,7 +258,7 @@ export class RoundChecker {
       )
     const hosts = new Set(dump.log.filter(({ seq }) => seq !== 0).map(({ host }) => host))
     for (const host of hosts)
-      if (!this.journals.has(host) && !this.testbed.isDevice(host) && host !== CANARY_HOST)
+      if (!this.journals.has(host) && !this.testbed.isDevice(host) && !SWITCH_HOSTS.includes(host))
         violations.push(`the log has changes of ${host}, which is not an agent`)
     this.verifiedEntries = dump.length
     this.verifiedId = dump.log.at(-1)?.id ?? this.verifiedId

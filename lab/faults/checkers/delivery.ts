@@ -1,11 +1,21 @@
 import { STABLE_MS } from '../../../src/protocol/alerts/timing.ts'
+import { dropRepeats, isAboutPort, type ReceivedEvent } from '../testbed/receiver.ts'
 import { PROMISE_MS } from './tally.ts'
 
 /** A port's page is due once it has been down for STABLE_MS. */
 export const DELIVERY_DEADLINE_MS = STABLE_MS + PROMISE_MS
+/** A second page for one fault would follow the first within this time. */
+export const SECOND_PAGE_WAIT_MS = 10_000
+
+/** Lists the arrival of each distinct page for a port since a time. Those of other ports may arrive late. */
+export function listPageTimes(events: readonly ReceivedEvent[], port: string, since: number): number[] {
+  return dropRepeats(events)
+    .filter((event) => !event.recovers && event.processedTime >= since && isAboutPort(event, port))
+    .map(({ processedTime }) => processedTime)
+}
 
 /**
- * Requires one page for a port that went down as a held fault began.
+ * Requires one page for a port that went down during a fault.
  * @param pages the arrival of each distinct notification since then, in ms after the agents could write
  */
 export function findDeliveryViolation(kind: string, pages: readonly number[]): string | undefined {

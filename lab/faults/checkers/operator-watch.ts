@@ -40,7 +40,7 @@ export class OperatorWatch {
     this.testbed = testbed
     this.checker = checker
     this.tally = tally
-    this.paging = new PagingChecker(tally, testbed.pager!.pages)
+    this.paging = new PagingChecker(tally, testbed.receivers!.pager.events)
     this.settings = new SettingsChecker((address, ...words) => testbed.runNetq(address, ...words))
   }
 
@@ -150,10 +150,19 @@ export class OperatorWatch {
     this.tally.record('settings', violation)
   }
 
-  /** Returns the changes of the status and the pages since a time, in order. */
+  /** Returns the changes of the status and what the receivers got since a time, in order. */
   listEvents(since: number): { readonly time: number; readonly text: string }[] {
-    const pages = this.testbed.pager!.pages.map(({ time, text }) => ({ time, text: `page: ${text}` }))
-    return [...this.statuses.changes, ...pages]
+    const received = this.testbed.receivers!.all.flatMap(({ name, events, refusedRequests }) => [
+      ...events.map(({ processedTime, id, message }) => ({
+        time: processedTime,
+        text: `${name} got ${id}: ${message}`,
+      })),
+      ...refusedRequests.map((request) => ({
+        time: request.time,
+        text: `${name} refused ${request.events.map(({ id }) => id).join(' ')}`,
+      })),
+    ])
+    return [...this.statuses.changes, ...received]
       .filter(({ time }) => time >= since)
       .sort((a, b) => a.time - b.time)
   }
@@ -169,7 +178,7 @@ export class OperatorWatch {
   private async pollOutage(): Promise<void> {
     const running = await Promise.all(
       this.testbed.memberServers
-        .filter(({ address }) => this.testbed.pager!.admits(address))
+        .filter(({ address }) => this.testbed.receivers!.admits(address))
         .map(({ services }) => services.running('netq-notifier')),
     )
     this.paging.observe({

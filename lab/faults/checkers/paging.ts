@@ -1,4 +1,4 @@
-import type { Page } from '../testbed/pager.ts'
+import { isAboutWrites, type ReceivedEvent } from '../testbed/receiver.ts'
 import { type CheckTally, PROMISE_MS } from './tally.ts'
 
 /** The state of the testbed at one monotonic time. */
@@ -15,15 +15,15 @@ export interface OutageSample {
 /** Requires a page for each write outage during which one notifier has run for 30 s. */
 export class PagingChecker {
   private readonly tally: CheckTally
-  private readonly pages: readonly Page[]
+  private readonly events: readonly ReceivedEvent[]
   private runningSince = new Map<number, number>()
   private blockedTime = Number.NEGATIVE_INFINITY
   private judgedAckTime: number | undefined
 
-  /** @param pages grows as pages arrive */
-  constructor(tally: CheckTally, pages: readonly Page[]) {
+  /** @param events what the pager gets; it grows */
+  constructor(tally: CheckTally, events: readonly ReceivedEvent[]) {
     this.tally = tally
-    this.pages = pages
+    this.events = events
   }
 
   /** True if the outage after this acknowledgment has been checked. */
@@ -37,9 +37,11 @@ export class PagingChecker {
     const since = Math.max(lastAckTime, this.blockedTime, Math.min(...this.runningSince.values()))
     if (time - since < PROMISE_MS || this.hasJudged(lastAckTime)) return
     this.judgedAckTime = lastAckTime
+    // A page that comes with its recovery is about an earlier outage.
+    const pages = this.events.filter((event) => isAboutWrites(event) && !event.isWithRecovery)
     // An incident that is still open from an outage just before needs no second page.
-    const wasOpen = this.pages.findLast((page) => page.time <= lastAckTime)?.recovers === false
-    const newPages = this.pages.filter((page) => page.time > lastAckTime)
+    const wasOpen = pages.findLast((page) => page.processedTime <= lastAckTime)?.recovers === false
+    const newPages = pages.filter((page) => page.processedTime > lastAckTime)
     const isPaged = newPages.length === 0 ? wasOpen : newPages.some(({ recovers }) => !recovers)
     const seconds = Math.round((time - lastAckTime) / 1000)
     this.tally.record(

@@ -1,6 +1,9 @@
 /** How long a state must last before netq has to report it, and how long a failover may take. */
 export const PROMISE_MS = 30_000
 
+/** Only the external episode has these. */
+export const EXTERNAL_CHECKS = ['false alarm', 'external'] as const
+
 /** The checks of what an operator sees. Each applies only under its own condition. */
 export const OPERATOR_CHECKS = [
   'redundancy',
@@ -11,6 +14,8 @@ export const OPERATOR_CHECKS = [
   'settings',
   'detection',
   'delivery',
+  'receivers',
+  ...EXTERNAL_CHECKS,
 ] as const
 export type OperatorCheck = (typeof OPERATOR_CHECKS)[number]
 

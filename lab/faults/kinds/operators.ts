@@ -1,5 +1,6 @@
 import { basename } from 'node:path'
 import type { CommandOutput, RunningCommand } from '../../cluster/run-cli.ts'
+import type { LabServer } from '../../cluster/server.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 import type { ActiveFault, Fault } from './fault.ts'
 
@@ -101,23 +102,30 @@ const restore: Fault = {
   restores: true,
   async begin(testbed, random) {
     const server = testbed.getServer(random.pick(testbed.members))
-    // Find the backup by name, not by time: clocks may jump, and a backup older than this round must not be
-    // restored.
-    const before = await listBackups(testbed, server.name)
-    const backup = await waitOrKill(testbed.program(server, 'cts-backup'))
-    const newBackup = (await listBackups(testbed, server.name)).find(
-      (file) => !before.some((old) => basename(old) === basename(file)),
-    )
+    const { file, outcome } = await createBackup(testbed, server)
     return {
       target: `new backup on ${server.name}`,
       async heal() {
-        if (newBackup === undefined) return `no backup: ${lastLine(backup)}`
-        return lastLine(
-          await waitOrKill(testbed.netq(server.name, 'config', 'ts', 'restore', newBackup, 'yes')),
-        )
+        if (file === undefined) return `no backup: ${outcome}`
+        return lastLine(await waitOrKill(testbed.netq(server.name, 'config', 'ts', 'restore', file, 'yes')))
       },
     }
   },
+}
+
+/** Runs cts-backup. @returns the new backup, if there is one, and the last line of the output */
+export async function createBackup(
+  testbed: Testbed,
+  server: LabServer,
+): Promise<{ file: string | undefined; outcome: string }> {
+  // Find the backup by name, not by time: clocks may jump, and a backup older than this round must not be
+  // restored.
+  const before = await listBackups(testbed, server.name)
+  const output = await waitOrKill(testbed.program(server, 'cts-backup'))
+  const file = (await listBackups(testbed, server.name)).find(
+    (one) => !before.some((old) => basename(old) === basename(one)),
+  )
+  return { file, outcome: lastLine(output) }
 }
 
 /** Lists the backups that cts-backup created on a server. */

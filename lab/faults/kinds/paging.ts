@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { BackgroundLoop } from '../../../src/base/platform/daemon/background-loop.ts'
 import { createLog } from '../../../src/base/platform/log.ts'
-import { PAGER_BLOCKS } from '../testbed/pager.ts'
+import { RECEIVER_BLOCKS } from '../testbed/receivers.ts'
 import { activeFault, type Fault } from './fault.ts'
 
 const NOTIFIER = 'netq-notifier'
@@ -18,8 +18,8 @@ function createReceiverFault(kind: string, replicaCount: number): Fault {
       const { server: master } = await testbed.pickVictim(random, 1)
       const replicas = random.shuffle(testbed.memberServers.filter((server) => server !== master))
       const servers = [master, ...replicas.slice(0, replicaCount)]
-      const block = random.pick(PAGER_BLOCKS)
-      const unblocks = servers.map(({ address }) => testbed.pager!.block(address, block))
+      const block = random.pick(RECEIVER_BLOCKS)
+      const unblocks = servers.map(({ address }) => testbed.receivers!.block(address, block))
       return activeFault(`${servers.map(({ name }) => name).join(' and ')}: ${block}`, () => {
         for (const unblock of unblocks) unblock()
       })
@@ -88,7 +88,7 @@ const flappingLink: Fault = {
         ...testbed.network.addresses
           .filter((address) => address !== server.address)
           .map((address) => testbed.firewall.add(address, `ip saddr ${server.address} drop`)),
-        testbed.pager!.block(server.address, 'reset'),
+        testbed.receivers!.block(server.address, 'reset'),
       ]
       await delay(random.between(1000, 12_000), undefined, { signal }).catch(() => {})
       for (const restore of restorers) restore()

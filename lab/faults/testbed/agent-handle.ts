@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, type Serializable, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { endChild, hasEnded } from '../../util/child.ts'
 import type { AgentSettings } from './agent-settings.ts'
@@ -58,10 +58,14 @@ export class AgentProcess {
 
   /** Stops generating changes; spooled ones are still pushed. */
   pause(): void {
-    if (this.running) this.child!.send('quiet', () => {})
+    this.send('quiet')
   }
 
   resume(): void {
-    if (this.running) this.child!.send('resume', () => {})
+    this.send('resume')
+  }
+
+  send(message: Serializable): void {
+    if (this.running) this.child!.send(message, () => {})
   }
 }

@@ -10,9 +10,9 @@ import { parseBatchPayload } from '../../../src/protocol/core/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createSyntheticAgent, FINE_GRAINED, SHORT_SEGMENTS } from '../../cluster/synthetic-agent.ts'
 import type { AgentSettings } from './agent-settings.ts'
-import { runCanary } from './canary.ts'
 import { JournalWriter } from './journal.ts'
 import { NaiveWriter } from './naive-writer.ts'
+import { runSwitch } from './switch-source.ts'
 
 /** Journal tail that is searched for the last MTU: several seconds of changes. */
 const TAIL_BYTES = 256 * 1024
@@ -27,7 +27,7 @@ const watch = {
   acknowledged: (seq: number, ip: string) => journal.acknowledgedBy(seq, ip),
 }
 
-if (kind === 'canary') runCanary(settings)
+if (kind === 'switch') runSwitch(settings)
 else if (kind === 'agent') {
   const { agent, pause, resume, rows } = createSyntheticAgent({
     ...FINE_GRAINED,

@@ -8,7 +8,7 @@ export interface AgentSettings {
   /** Counts the agent's process starts, from 1. */
   readonly life: number
   /** `plain` runs a `NaiveWriter`, whose losses the checker must detect. */
-  readonly kind: 'agent' | 'plain' | 'canary'
+  readonly kind: 'agent' | 'plain' | 'switch'
   /** For `plain`: replicas that must confirm a write. */
   readonly replicas?: number
   /** For `plain`: resend an unanswered batch under a new sequence number. */

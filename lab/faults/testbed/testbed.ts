@@ -5,6 +5,7 @@ import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
 import { openAdminConnection } from '../../cluster/admin-connection.ts'
 import type { LabCluster } from '../../cluster/cluster.ts'
+import { expectSuccess } from '../../cluster/form.ts'
 import { admitLabReader } from '../../cluster/lab-reader.ts'
 import {
   AGENTS_ADDRESS,
@@ -32,12 +33,15 @@ import { DeviceChecker } from '../checkers/devices.ts'
 import type { Random } from '../random.ts'
 import { AgentProcess } from './agent-handle.ts'
 import type { AgentSettings } from './agent-settings.ts'
-import { CANARY_HOST } from './canary.ts'
 import { FakeClocks } from './clocks.ts'
 import { MemoryDisks } from './disks.ts'
 import { Firewall } from './firewall.ts'
-import { Pager } from './pager.ts'
+import { HangingShares } from './hanging-shares.ts'
+import { LabSwitch } from './lab-switch.ts'
+import { type NameServer, startNameServers } from './name-server.ts'
+import { Receivers } from './receivers.ts'
 import { ServerDisk } from './server-disk.ts'
+import { CANARY_HOST, LEAF_HOST, STEADY_PORT, STORM_HOST } from './switch-source.ts'
 import { UnsyncedTails } from './unsynced-tails.ts'
 
 /** An upper bound; healing stops the attack earlier. */
@@ -59,7 +63,7 @@ export interface TestbedOptions {
   }
   /** The number of polled devices. With any, the servers also run their pollers and notifiers. */
   readonly devices?: number
-  /** The servers run their notifiers, which send to a `Pager`. */
+  /** The servers run their notifiers, which send to `Receivers`. It needs `prepareResolverFiles`. */
   readonly pages?: boolean
 }
 
@@ -73,9 +77,14 @@ export class Testbed {
   readonly firewall: Firewall
   /** The agents' files, and what a server does not keep on its `ServerDisk`. */
   readonly disks = new MemoryDisks()
-  readonly pager: Pager | undefined
-  /** The node whose faults must page. It starts with the first held episode. */
-  readonly canary: AgentProcess
+  readonly shares = new HangingShares()
+  readonly receivers: Receivers | undefined
+  /** The node whose pages are timed. */
+  readonly canary: LabSwitch
+  /** The node whose ports and routes the external faults change. */
+  readonly leaf: LabSwitch
+  /** The node that loses many links at once. */
+  readonly storm: LabSwitch
   readonly tails: UnsyncedTails
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
@@ -87,19 +96,23 @@ export class Testbed {
   private readonly options: TestbedOptions
   private readonly product: string
   private readonly serverDisks: ReadonlyMap<LabServer, ServerDisk>
+  private readonly nameServers = new Map<LabServer, readonly NameServer[]>()
 
   constructor(options: TestbedOptions) {
     const { folder, prefix, programs, product = programs, agents } = options
     mkdirSync(folder, { recursive: true })
     this.options = options
     this.product = product
-    this.pager = options.pages ? new Pager() : undefined
+    this.receivers = options.pages ? new Receivers() : undefined
     const clocks = FakeClocks.create(folder)
     this.clocks = clocks
     this.tails = new UnsyncedTails(folder, programs)
     const environment = (address: string) => ({
       ...clocks?.environment(address),
       ...this.tails.environment(address),
+      // The receivers have names, which a proxy in this machine's environment would get.
+      NO_PROXY: '*',
+      no_proxy: '*',
     })
     const deviceHosts = listDeviceHosts(options.devices ?? 0)
     const { cluster, network } = createNamespacedCluster(
@@ -122,19 +135,15 @@ export class Testbed {
       const settings = { ...kind, host, root: join(folder, host), servers: servers(this.members, i), journal }
       return new AgentProcess(settings, join(product, 'fault-agent.js'), inside)
     })
-    const root = join(folder, CANARY_HOST)
-    this.canary = new AgentProcess(
-      {
-        kind: 'canary',
-        host: CANARY_HOST,
-        root,
-        servers: this.members,
-        journal: `${root}.journal`,
-        changesPerSecond: 0,
-      },
-      join(programs, 'fault-agent.js'),
-      inside,
-    )
+    const createSwitch = (host: string) => {
+      const root = join(folder, host)
+      const files = { root, journal: `${root}.journal` }
+      const settings = { ...files, kind: 'switch', host, servers: this.members, changesPerSecond: 0 } as const
+      return new LabSwitch(new AgentProcess(settings, join(programs, 'fault-agent.js'), inside))
+    }
+    this.canary = createSwitch(CANARY_HOST)
+    this.leaf = createSwitch(LEAF_HOST)
+    this.storm = createSwitch(STORM_HOST)
     const spare = join(folder, 'ts04')
     cluster.add(
       new LabServer(
@@ -172,12 +181,14 @@ export class Testbed {
       disk.create()
     }
     for (const { root } of this.agents) this.disks.mount(root)
+    for (const server of this.receivers ? this.servers : [])
+      this.nameServers.set(server, await startNameServers(this.network.inside(server.address)))
     await this.cluster.start()
     await this.cluster.enableHa(this.members)
     await this.waitForConvergence(60_000)
     // The query flood is only a load if it is answered.
     await admitLabReader(await this.cluster.master())
-    await this.pager?.start(this.cluster, this.network)
+    await this.receivers?.start(this.cluster, this.network)
     // As on servers that have run for a while, the installation is on the disk.
     for (const disk of this.serverDisks.values()) disk.sync()
     for (const agent of this.agents) agent.start()
@@ -185,6 +196,17 @@ export class Testbed {
     await Promise.all(this.devices.map((device) => device.start()))
     await addDevices((...words) => this.cluster.netq('ts01', ...words), this.devices)
     this.deviceChecker = new DeviceChecker(this.cluster, this.devices)
+  }
+
+  /** Starts a switch unless it runs. A port can go down only once it is known to be up. */
+  async startSwitch(node: LabSwitch): Promise<LabSwitch> {
+    const { host } = node.agent
+    node.agent.start()
+    await until(`the ports of ${host} are stored`, async () => {
+      const { out } = await this.runNetq(this.members[0]!, host, 'show', 'interfaces', STEADY_PORT)
+      return new RegExp(`${STEADY_PORT} .* up `).test(out)
+    })
+    return node
   }
 
   isDevice(host: string): boolean {
@@ -197,6 +219,14 @@ export class Testbed {
 
   getDisk(server: LabServer): ServerDisk {
     return this.serverDisks.get(server)!
+  }
+
+  getNameServers(server: LabServer): readonly NameServer[] {
+    return this.nameServers.get(server)!
+  }
+
+  private get switchAgents(): AgentProcess[] {
+    return [this.canary, this.leaf, this.storm].map(({ agent }) => agent)
   }
 
   get memberServers(): LabServer[] {
@@ -249,6 +279,11 @@ export class Testbed {
     return runNetqInProcess(['--on', this.getServer(address).name, ...args], {
       NETQ_DEMO: this.cluster.targetsFile,
     })
+  }
+
+  /** Runs a query on the first member, and returns its JSON. Rejects if it fails. */
+  async query<Response>(...args: readonly string[]): Promise<Response> {
+    return JSON.parse(await expectSuccess(this.runNetq(this.members[0]!, ...args, 'json')))
   }
 
   /** Runs `netq` on a server in a child process. */
@@ -329,7 +364,7 @@ export class Testbed {
     }
   }
 
-  /** Removes whatever remains of any fault. */
+  /** Removes whatever remains of any fault of the cluster. An external fault stays. */
   async healAll(): Promise<void> {
     this.network.heal()
     this.firewall.clear()
@@ -351,12 +386,14 @@ export class Testbed {
   /** Stops everything. @param saveTo directory in which to save the files of servers and agents */
   async end(saveTo?: string): Promise<void> {
     for (const disk of this.serverDisks.values()) disk.thaw()
-    this.pager?.stop()
+    await this.shares.release()
+    this.receivers?.stop()
+    for (const nameServer of [...this.nameServers.values()].flat()) nameServer.stop()
     for (const server of this.servers) await this.signal(server, 'SIGCONT').catch(() => {})
     await Promise.all([
       this.deviceChecker?.stop(),
       ...this.devices.map(({ snmpd }) => snmpd.remove()),
-      ...[...this.agents, this.canary].map((agent) => agent.kill()),
+      ...[...this.agents, ...this.switchAgents].map((agent) => agent.kill()),
       ...this.servers.map((server) => server.kill()),
     ])
     this.network.remove()
@@ -371,7 +408,11 @@ export class Testbed {
   private saveFiles(folder: string): void {
     const sources = [
       ...this.servers.map(({ paths }) => paths.root),
-      ...this.agents.flatMap(({ root, journal }) => [root, journal, `${journal}.log`]),
+      ...[...this.agents, ...this.switchAgents].flatMap(({ root, journal }) => [
+        root,
+        journal,
+        `${journal}.log`,
+      ]),
     ]
     mkdirSync(folder, { recursive: true })
     for (const source of sources.filter((path) => existsSync(path))) {

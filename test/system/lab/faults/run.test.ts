@@ -30,7 +30,7 @@ describe('fault injection run', () => {
     const { out, status } = await faults('--seed', '1', '--rounds', '1', '--episodes', 'short', ...kinds)
     expect(out).toMatch(/^S1 R1 [\d:.]+ {2}CHECK passed: acknowledged \d{3,}, lost 0, duplicated 0, /m)
     expect(out).toMatch(
-      /\nSeed 1, \d+ min: 1 rounds, \d+ faults, 0 rounds with a violation\.\nChanges: acknowledged \d{3,}, lost 0, duplicated 0, rolled back by a restore \d+\.\nLongest write gap \d+ ms, slowest convergence \d+ ms\.\nChecks applied: redundancy 0, naming 0, paging 0, recovery 1, true time 1, settings 1, detection 0, delivery 0\.\n$/,
+      /\nSeed 1, \d+ min: 1 rounds, \d+ faults, 0 rounds with a violation\.\nChanges: acknowledged \d{3,}, lost 0, duplicated 0, rolled back by a restore \d+\.\nLongest write gap \d+ ms, slowest convergence \d+ ms\.\nChecks applied: redundancy 0, naming 0, paging 0, recovery 1, true time 1, settings 1, detection 0, delivery 0, receivers 1, false alarm 0, external 0\.\n$/,
     )
     expect(status).toBe(0)
   })

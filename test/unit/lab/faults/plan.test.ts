@@ -1,8 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { attackFaults } from '../../../../lab/faults/kinds/attackers.ts'
+import { externalFaults } from '../../../../lab/faults/kinds/external/index.ts'
 import { listFaults } from '../../../../lab/faults/kinds/index.ts'
 import { parseOptions } from '../../../../lab/faults/options.ts'
-import { type FaultSpec, HELD_ROTATION, planHeldEpisode, planRound } from '../../../../lab/faults/plan.ts'
+import {
+  type FaultSpec,
+  HELD_ROTATION,
+  planExternalEpisode,
+  planHeldEpisode,
+  planRound,
+} from '../../../../lab/faults/plan.ts'
 import { regressionRounds } from '../../../../lab/faults/regression-rounds.ts'
 
 const faults: readonly FaultSpec[] = listFaults(true)
@@ -91,6 +98,36 @@ describe('planHeldEpisode', () => {
   })
 })
 
+describe('planExternalEpisode', () => {
+  const plan = (from: number, rounds: number, others = faults) =>
+    Array.from({ length: rounds }, (_, i) => planExternalEpisode(7, from + i, externalFaults, others)!)
+
+  it('plays every external fault in any six consecutive rounds', () => {
+    for (let from = 1; from < 10; from++) expect(new Set(plan(from, 6).map(({ kind }) => kind)).size).toBe(6)
+  })
+
+  it('overlaps half of them, but not with an exclusive or conflicting fault', () => {
+    const pairs = plan(1, 3000).filter(({ overlapping }) => overlapping)
+    expect(pairs.length / 3000).toBeCloseTo(0.5, 1)
+    for (const { kind, overlapping } of pairs) {
+      const { conflicts = {} } = externalFaults.find((one) => one.kind === kind)!
+      expect(conflicts).not.toHaveProperty([overlapping!.kind])
+      expect(faults.find((one) => one.kind === overlapping!.kind)!.exclusive).toBeUndefined()
+    }
+  })
+
+  it('has only known faults as conflicts', () => {
+    const known = faults.map(({ kind }) => kind)
+    for (const { conflicts = {} } of externalFaults)
+      for (const kind of Object.keys(conflicts)) expect(known).toContain(kind)
+  })
+
+  it('plans only the chosen kinds', () => {
+    expect(plan(1, 20, []).filter(({ overlapping }) => overlapping)).toEqual([])
+    expect(planExternalEpisode(7, 1, [], faults)).toBeUndefined()
+  })
+})
+
 it('has only known faults in the regression rounds', () => {
   const known = [...faults, ...attackFaults].map(({ kind }) => kind)
   const injections = regressionRounds.flatMap(({ episodes }) => episodes.flatMap((one) => one.injections))
@@ -106,11 +143,17 @@ describe('parseOptions', () => {
     })
   })
 
+  it('accepts the kind of an external fault', () => {
+    expect(parseOptions(['--kinds', 'route leak'])).toMatchObject({ kinds: ['route leak'] })
+  })
+
   it('rejects invalid options with a message', () => {
     expect(parseOptions(['--seeds', '5'])).toBe('--seeds is not an option.')
     expect(parseOptions(['--round', '0'])).toBe('--round needs a valid number, but got 0.')
     expect(parseOptions(['--seed'])).toBe('--seed needs a valid number, but got nothing.')
-    expect(parseOptions(['--episodes', 'long'])).toBe('--episodes needs all, short or held, but got long.')
+    expect(parseOptions(['--episodes', 'long'])).toBe(
+      '--episodes needs all, short, external or held, but got long.',
+    )
     expect(parseOptions(['--regression', '99'])).toMatch(
       /^--regression needs a number from 1 to \d+, but got 99/,
     )

@@ -23,7 +23,7 @@ const { paging: _, ...withoutPaging } = allPassed
 it('passes a run in which every check applied', () => {
   const { status, out } = summarize([], allPassed)
   expect(out).toContain(
-    'Checks applied: redundancy 1, naming 1, paging 1, recovery 1, true time 1, settings 1, detection 1, delivery 1.',
+    'Checks applied: redundancy 1, naming 1, paging 1, recovery 1, true time 1, settings 1, detection 1, delivery 1, receivers 1, false alarm 1, external 1.',
   )
   expect(status).toBe(0)
 })
@@ -37,11 +37,18 @@ it.each([[[]], [['--rounds', '4']]])('fails a run in which a check never applied
 it.each([
   ['--rounds', '1'],
   ['--episodes', 'short'],
+  ['--episodes', 'external'],
   ['--kinds', 'switchover'],
 ])('only reports the counts with %s %s', (...words) => {
   const { status, out } = summarize(words, withoutPaging)
   expect(out).toContain('paging 0')
   expect(status).toBe(0)
+})
+
+it('requires all but the checks of the external episode with --episodes held', () => {
+  const { external: _, ...withoutExternal } = withoutPaging
+  const { out } = summarize(['--episodes', 'held'], withoutExternal)
+  expect(out).toContain('never applied: paging.')
 })
 
 it('fails the round of a violation, and prints the command that repeats it', () => {

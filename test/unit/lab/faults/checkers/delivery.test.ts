@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { findDeliveryViolation } from '../../../../../lab/faults/checkers/delivery.ts'
+import { findDeliveryViolation, listPageTimes } from '../../../../../lab/faults/checkers/delivery.ts'
+import { page, resolution } from './recordings.ts'
 
 test.each([
   ['one page in time', [39_000], undefined],
@@ -10,4 +11,16 @@ test.each([
   expect(findDeliveryViolation('pause', pages)).toBe(
     violation && `a port that went down during "pause" ${violation}`,
   )
+})
+
+test('counts each ID once, and only the pages for that port since it went down', () => {
+  const events = [
+    page(5, '1', { id: 'earlier' }),
+    page(11, '12'),
+    resolution(11, '1'),
+    page(12, '1'),
+    page(13, '1'),
+    page(14, '1', { id: 'second' }),
+  ]
+  expect(listPageTimes(events, 'canary swp1', 10_000)).toEqual([12_000, 14_000])
 })

@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest'
 import { type OutageSample, PagingChecker } from '../../../../../lab/faults/checkers/paging.ts'
 import { CheckTally } from '../../../../../lab/faults/checkers/tally.ts'
+import { received } from './recordings.ts'
 
 const LAST_ACK_S = 100
-const page = (second: number, recovers = false) => ({ time: second * 1000, recovers, text: '' })
+const page = (second: number, recovers = false) =>
+  received(second, { subject: 'Cluster cluster writes', recovers })
 
 /** Samples an outage once a second. */
 function evaluate(
@@ -34,6 +36,11 @@ it('accepts a new page, or an incident that is still open', () => {
 it('does not accept the page of an incident that was closed', () => {
   expect(evaluate(30, [page(80), page(90, true)])).toHaveLength(1)
   expect(evaluate(30, [page(90), page(101, true)])).toHaveLength(1)
+})
+
+it('does not accept another event, or the page of an earlier outage that comes with its recovery', () => {
+  expect(evaluate(30, [received(110, { subject: 'Link leaf01 swp1' })])).toHaveLength(1)
+  expect(evaluate(30, [{ ...page(110), isWithRecovery: true }, page(110, true)])).toHaveLength(1)
 })
 
 it('applies only once one notifier has run for 30 s', () => {
