@@ -61,9 +61,12 @@ function findOrderProblem(events: readonly ReceivedEvent[]): string | undefined 
 
 /** A further page needs a higher severity, or an update, which is a part of its message. */
 function findDuplicate(events: readonly ReceivedEvent[], alert: RoutedAlert | undefined): string | undefined {
+  // An alert shows the update of its latest page only, and an escalation may have none.
+  const severities = new Set(events.filter(({ recovers }) => !recovers).map(({ severity }) => severity))
+  const hadNoUpdate = alert?.update === null && severities.size === 1
   const toContent = ({ recovers, severity, message }: ReceivedEvent) => {
     if (recovers) return 'resolution'
-    return alert?.update === null ? severity : `${severity} ${message}`
+    return hadNoUpdate ? severity : `${severity} ${message}`
   }
   const contents = dropRepeats(events).map(toContent)
   return new Set(contents).size < contents.length ? 'got a duplicate under another ID' : undefined

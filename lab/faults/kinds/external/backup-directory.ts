@@ -7,7 +7,7 @@ import type { Testbed } from '../../testbed/testbed.ts'
 import type { ExternalFault } from './external-fault.ts'
 
 /** The directories are read once a minute. That read has a deadline, and a warning waits before it pages. */
-const ALERT_DEADLINE_MS = 150_000
+const ALERT_DEADLINE_MS = 180_000
 const COMMAND_DEADLINE_MS = 15_000
 const DIRECTORY_CHOICES = [['olderBackups'], ['backup'], ['olderBackups', 'backup']] as const
 

@@ -26,6 +26,15 @@ test.each([
   ['a page and its resolution', resolved, both],
   ['a repeated request', resolved, [...both, page(21, '1'), resolution(21, '1')]],
   ['an escalation', firing, [page(1, '1'), page(5, '1', { id: 'worse', severity: 'CRITICAL' })]],
+  [
+    'an update and then an escalation',
+    firing,
+    [
+      page(1, '1'),
+      page(5, '1', { id: 'spread', message: 'it has spread' }),
+      page(9, '1', { id: 'worse', severity: 'CRITICAL' }),
+    ],
+  ],
   ['an update', spread, [page(1, '1'), page(5, '1', { id: 'worse', message: 'it has spread' })]],
 ])('accepts %s', (_, alert, events) => {
   expect(compare(alert, events)).toEqual([])
