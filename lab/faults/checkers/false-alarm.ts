@@ -1,7 +1,7 @@
 import { isAboutWrites, type ReceivedEvent } from '../testbed/receiver.ts'
 import { PROMISE_MS } from './tally.ts'
 
-/** netq reports an outage of 8 s. The agents may see less of it, because their last batches were on the way. */
+/** netq reports an outage of 8 s. The agents may see less of it, as their last batches were on the way. */
 const MIN_OUTAGE_MS = 5000
 
 /**

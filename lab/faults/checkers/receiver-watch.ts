@@ -39,7 +39,7 @@ export class ReceiverWatch {
     this.tally.record('receivers', violation)
   }
 
-  /** Ends a run. It first waits for the alerts of the last repaired ports, so that their resolutions count. */
+  /** Ends a run. It first waits for the alerts of the last repaired ports to resolve. */
   async checkFinally(): Promise<void> {
     const isSettling = ({ hostname, state, flapping }: ApiAlert) =>
       SWITCH_HOSTS.includes(hostname) && state !== 'resolved' && !flapping
