@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createLabAgent } from '../../cluster/synthetic-agent.ts'
@@ -43,13 +44,17 @@ export function runSwitch({ host, root, servers }: AgentSettings): void {
           rows.map((row) => ({ ...blank, ...row })),
         )
       }
+      const readLinks = () => emit(findTable('link')!, listLinks(state))
       const readAll = () => {
-        emit(findTable('link')!, listLinks(state))
+        readLinks()
         if (state.routes.length > 0) emit(findTable('route')!, state.routes.flatMap(listRoutes))
       }
       process.on('message', (message) => {
+        const { routes } = state
         state = message as SwitchState
-        readAll()
+        // Comparing a leak's routes at each change of a port would starve the agent on a busy machine.
+        if (isDeepStrictEqual(routes, state.routes)) readLinks()
+        else readAll()
       })
       return { start: readAll, readAll, stop: async () => {} }
     },
