@@ -58,6 +58,10 @@ export class AlertLane {
     return Math.min(HELD_RECHECK_MS, this.backoff.remainingMs || Infinity)
   }
 
+  skipBackoff(): void {
+    this.backoff.skip()
+  }
+
   forgetFailures(): void {
     this.backoff.reset()
     this.trouble = undefined

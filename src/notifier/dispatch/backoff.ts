@@ -38,6 +38,15 @@ export class Backoff {
     return this.remainingMs === 0
   }
 
+  get isRetryDue(): boolean {
+    return this.failures > 0 && this.isOver
+  }
+
+  /** Allows the next attempt now, unless the receiver has asked for a wait. */
+  skip(): void {
+    this.notBefore = 0
+  }
+
   /** @param startedAt the monotonic time of the attempt, so that a timeout does not add to the wait */
   recordFailure(problem: string, startedAt: number, hasProgress = false): void {
     const { integration, log } = this.sender.deps

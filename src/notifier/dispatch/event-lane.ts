@@ -67,6 +67,10 @@ export class EventLane {
     return !this.backoff.isOver || !this.urgent.backoff.isOver
   }
 
+  get isRetryDue(): boolean {
+    return this.backoff.isRetryDue || this.urgent.backoff.isRetryDue
+  }
+
   get hasDueWork(): boolean {
     if (!this.progress) return false
     const hasEvents = this.gatheringSince !== undefined || this.backoff.failures > 0

@@ -173,6 +173,8 @@ export class ReceiverQueue {
   private async sendSideBySide(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
     const { alerts, events } = this
     const { rows } = alerts
+    // A receiver that has returned must get its alerts before the events.
+    if (events.isRetryDue) alerts.skipBackoff()
     let sentAt = performance.now()
     const first = this.unloadOnError(alerts.send(store, signal))
     const sendingEvents = settlesWithin(first, ALERT_TURN_MS).then(() => events.step(store, rows, signal))

@@ -150,6 +150,18 @@ describe('an alert', () => {
     expect(rig.batches.map(({ length }) => length)).toEqual([200])
   })
 
+  test('reaches a receiver that returns before the events, whose backoff is shorter', async () => {
+    const rig = await start('webhook')
+    rig.answer = () => 503
+    await rig.put(firing(1))
+    await rig.run(32)
+    await rig.rotten('leaf02')
+    await rig.run(1)
+    rig.answer = () => 200
+    await rig.run(2)
+    expect(rig.batches).toEqual([['1 ERROR'], ['Agent leaf02 leaf02 ERROR']])
+  })
+
   test('is given up after 5 days, and recorded', async () => {
     const rig = await start('webhook')
     rig.answer = () => 400
