@@ -34,7 +34,7 @@ export interface SendResult {
   readonly deferred?: ReadonlyMap<Notification, readonly string[]>
 }
 
-export interface SendOptions {
+interface SendOptions {
   /** Some of the channel's `recipients`. By default, all. */
   readonly recipients?: readonly string[] | undefined
   /** The name of one incident to open for all the notifications. */

@@ -3,7 +3,7 @@ import type { ExternalFaultSpec } from '../../plan.ts'
 import type { Random } from '../../random.ts'
 import type { Testbed } from '../../testbed/testbed.ts'
 
-export interface ExternalContext {
+interface ExternalContext {
   readonly testbed: Testbed
   readonly checker: RoundChecker
   /** False if another fault comes and goes between `begin` and `checkDuring`. */
@@ -13,7 +13,7 @@ export interface ExternalContext {
   print(line: string): void
 }
 
-export interface ActiveExternalFault {
+interface ActiveExternalFault {
   /** Describes where and how the fault was injected. */
   readonly target: string
   /** Runs while nothing else is broken. The fault lasts at least until it returns. */
