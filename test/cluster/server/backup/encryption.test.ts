@@ -88,13 +88,17 @@ test('with a recipient, new and earlier backups are encrypted, and are listed wi
 })
 
 test('a backup that is killed leaves no plaintext among the backups', async () => {
-  // A fake Redis that never loads holds the run at its verification.
+  // A fake Redis that never loads holds the run at its verification. The backup's own children are real.
   const bin = join(cluster.folder, 'bin')
   const marker = join(cluster.folder, 'verifying')
   mkdirSync(bin)
   writeFileSync(
     join(bin, 'setpriv'),
-    `#!/bin/sh\ntouch ${marker}\nwhile kill -0 $PPID; do sleep 0.05; done\n`,
+    `#!/bin/sh
+case "$*" in *cts-backup-*.js*) exec /usr/bin/setpriv "$@" ;; esac
+touch ${marker}
+while kill -0 $PPID; do sleep 0.05; done
+`,
     { mode: 0o755 },
   )
   const run = spawnOn(replica, 'cts-backup', bin)
