@@ -3,7 +3,7 @@ import { listRepoFiles, readRepoFile } from '../../../support/markdown.ts'
 
 const KEYWORDS = ['and', 'elseif', 'function', 'if', 'in', 'not', 'or', 'return', 'until', 'while']
 /** The others are cached in locals (prelude.lua). */
-const BUILTINS = ['error', 'select']
+const BUILTINS = ['error', 'next', 'select']
 
 /** Lists the functions that a Lua text calls, but declares neither as a local nor as a parameter. */
 function listUndeclared(lua: string): string[] {
