@@ -60,6 +60,11 @@ function defineTests(): void {
     const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
     const output = await cluster.set.getMachine(name).install(packages)
     upgraded.push(name)
+    // The restart follows the installation by about a second, and the cluster is healthy in between.
+    await until(`${name} has restarted Redis and Sentinel with the new settings`, async () => {
+      const { report } = await query(name, `config ts show server ${cluster.set.getMachine(name).address}`)
+      return report.version === VERSION && report.outdated === undefined
+    })
     await cluster.waitUntilHealthy()
     for (const peer of SERVERS) {
       const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
