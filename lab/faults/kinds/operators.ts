@@ -6,6 +6,8 @@ import type { ActiveFault, Fault } from './fault.ts'
 
 /** Time that a command may keep running after its fault is healed, before it is killed. */
 const COMMAND_TIMEOUT_MS = 20_000
+/** A backup loads its copy into a second Redis to verify it, which is slow on a loaded machine. */
+const BACKUP_TIMEOUT_MS = 90_000
 
 /** Runs an operator command that continues while the next fault is injected. */
 function runAsFault(
@@ -25,8 +27,8 @@ function runAsFault(
   }
 }
 
-async function waitOrKill({ done, end }: RunningCommand): Promise<CommandOutput> {
-  const timer = setTimeout(end, COMMAND_TIMEOUT_MS)
+async function waitOrKill({ done, end }: RunningCommand, ms = COMMAND_TIMEOUT_MS): Promise<CommandOutput> {
+  const timer = setTimeout(end, ms)
   const output = await done
   clearTimeout(timer)
   return output
@@ -73,7 +75,7 @@ const replacement: Fault = {
     return {
       target: `${spare.name} for ${leaving.name}${down ? ', which is shut down' : ''}`,
       async heal() {
-        const [output] = await Promise.all(commands.map(waitOrKill))
+        const [output] = await Promise.all(commands.map((command) => waitOrKill(command)))
         if (down) await leaving.start()
         // Wait for the new list: a later command that still named the removed server would start another
         // replacement. The round reports a failure to converge.
@@ -121,7 +123,7 @@ export async function createBackup(
   // Find the backup by name, not by time: clocks may jump, and a backup older than this round must not be
   // restored.
   const before = await listBackups(testbed, server.name)
-  const output = await waitOrKill(testbed.program(server, 'cts-backup'))
+  const output = await waitOrKill(testbed.program(server, 'cts-backup'), BACKUP_TIMEOUT_MS)
   const file = (await listBackups(testbed, server.name)).find(
     (one) => !before.some((old) => basename(old) === basename(one)),
   )
