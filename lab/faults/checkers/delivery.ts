@@ -1,5 +1,7 @@
 import { STABLE_MS } from '../../../src/protocol/alerts/timing.ts'
-import { dropRepeats, isAboutPort, type ReceivedEvent } from '../testbed/receiver.ts'
+import type { LabSwitch } from '../testbed/lab-switch.ts'
+import { dropRepeats, isAboutPort, type ReceivedEvent, type Receiver } from '../testbed/receiver.ts'
+import { isReached } from './is-reached.ts'
 import { PROMISE_MS } from './tally.ts'
 
 /** A port's page is due once it has been down for STABLE_MS. */
@@ -12,6 +14,23 @@ export function listPageTimes(events: readonly ReceivedEvent[], port: string, si
   return dropRepeats(events)
     .filter((event) => !event.recovers && event.processedTime >= since && isAboutPort(event, port))
     .map(({ processedTime }) => processedTime)
+}
+
+/** Resolves to false unless each receiver has been told of the port within `ms`. */
+export function isPagedWithin(receivers: readonly Receiver[], port: string, ms: number): Promise<boolean> {
+  const hasPage = ({ events }: Receiver) => events.some((event) => isAboutPort(event, port))
+  return isReached(() => receivers.every(hasPage), ms)
+}
+
+/** Takes a port down until it has paged. @returns the port, if some receiver was not told in time */
+export async function findUnpagedPort(
+  node: LabSwitch,
+  receivers: readonly Receiver[],
+): Promise<string | undefined> {
+  const { ports, repair } = node.failPorts()
+  const isPaged = await isPagedWithin(receivers, ports[0]!, DELIVERY_DEADLINE_MS)
+  repair()
+  return isPaged ? undefined : ports[0]
 }
 
 /**

@@ -83,7 +83,7 @@ function findStateProblem(
   return last.recovers ? undefined : 'lacks the resolution'
 }
 
-/** The page of an alert that is already over must come with its resolution, so that it wakes nobody. */
+/** A late page of a resolved alert must come with its resolution, so that it opens no incident. */
 function findLateWakeUp(events: readonly ReceivedEvent[], all: readonly ReceivedEvent[]): string | undefined {
   const resolvedTime = Math.min(...all.filter(({ recovers }) => recovers).map((one) => one.requestTime))
   const first = events[0]

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../../../util/until.ts'
 import { monotonicMs } from '../../../verify/agent-journal.ts'
-import { DELIVERY_DEADLINE_MS } from '../../checkers/delivery.ts'
-import { findLastingViolation, isReached } from '../../checkers/is-reached.ts'
+import { findUnpagedPort, isPagedWithin } from '../../checkers/delivery.ts'
+import { findLastingViolation } from '../../checkers/is-reached.ts'
 import {
   ANNOUNCED_AFTER_MS,
   CHECK_FAILS_AFTER_MS,
@@ -60,7 +60,10 @@ export const refusingReceiver: ExternalFault = {
         const since = monotonicMs()
         await delay(CHECK_FAILS_AFTER_MS)
         record(await findLastingViolation(() => findUnreported(testbed, receivers), PROMISE_MS / 2))
-        if (isSelective) record(await findHeldUpPage(testbed, receivers))
+        if (isSelective) {
+          const heldUp = await findUnpagedPort(leaf, receivers)
+          record(heldUp && `the refused page holds up that of ${heldUp}`)
+        }
         if (isLong) await checkAnnouncements(false, since + ANNOUNCED_AFTER_MS + PROMISE_MS - monotonicMs())
         for (const receiver of receivers) {
           // The time before `since` belongs to the overlapping fault.
@@ -73,7 +76,7 @@ export const refusingReceiver: ExternalFault = {
       },
       async checkAfter() {
         if (isLong) await checkAnnouncements(true, 2 * PROMISE_MS)
-        await isReached(() => receivers.every((one) => hasPage(one, port)), 2 * PROMISE_MS)
+        await isPagedWithin(receivers, port, 2 * PROMISE_MS)
         failure.repair()
       },
     }
@@ -83,8 +86,6 @@ export const refusingReceiver: ExternalFault = {
 const listAttempts = ({ refusedRequests }: Receiver, port: string) =>
   refusedRequests.filter(({ events }) => events.some((event) => isAboutPort(event, port)))
 
-const hasPage = ({ events }: Receiver, port: string) => events.some((event) => isAboutPort(event, port))
-
 async function findUnreported(testbed: Testbed, receivers: readonly Receiver[]): Promise<string | undefined> {
   for (const address of testbed.members) {
     const { out, status } = await testbed.runNetq(address, 'check', 'cluster')
@@ -92,14 +93,4 @@ async function findUnreported(testbed: Testbed, receivers: readonly Receiver[]):
       return `check cluster on ${address} does not fail for the refused page: ${out.replaceAll(/\s+/g, ' ')}`
   }
   return undefined
-}
-
-async function findHeldUpPage(testbed: Testbed, receivers: readonly Receiver[]): Promise<string | undefined> {
-  const { ports, repair } = testbed.leaf.failPorts()
-  const isPaged = await isReached(
-    () => receivers.every((one) => hasPage(one, ports[0]!)),
-    DELIVERY_DEADLINE_MS,
-  )
-  repair()
-  return isPaged ? undefined : `the refused page holds up that of ${ports[0]}`
 }

@@ -3,7 +3,7 @@ import { PAGE_DEADLINE_MS } from '../../../../src/protocol/alerts/timing.ts'
 import { expectSuccess } from '../../../cluster/form.ts'
 import { until } from '../../../util/until.ts'
 import { monotonicMs } from '../../../verify/agent-journal.ts'
-import { DELIVERY_DEADLINE_MS } from '../../checkers/delivery.ts'
+import { DELIVERY_DEADLINE_MS, findUnpagedPort } from '../../checkers/delivery.ts'
 import { findLastingViolation, isReached } from '../../checkers/is-reached.ts'
 import {
   findGapViolation,
@@ -14,7 +14,6 @@ import {
   type MtuChange,
 } from '../../checkers/leak.ts'
 import { PROMISE_MS } from '../../checkers/tally.ts'
-import { isAboutPort } from '../../testbed/receiver.ts'
 import { LEAF_HOST, type RouteRange } from '../../testbed/switch-source.ts'
 import type { Testbed } from '../../testbed/testbed.ts'
 import type { ExternalFault } from './external-fault.ts'
@@ -60,7 +59,8 @@ export const routeLeak: ExternalFault = {
         isTimed = true
         record(await findShownAsKnown(testbed))
         leaf.update({ routes: [ROUTES_AFTER, leaked] })
-        record(await findUnpagedPort(testbed))
+        const unpaged = await findUnpagedPort(leaf, [testbed.receivers!.pager])
+        record(unpaged && `${unpaged} did not page within ${DELIVERY_DEADLINE_MS / 1000} s`)
         record(await findUnnamedTable(testbed, start))
       },
       async heal() {
@@ -91,14 +91,6 @@ const showRoutes = (testbed: Testbed) => testbed.query<NotedResponse>(LEAF_HOST,
 async function findShownAsKnown(testbed: Testbed): Promise<string | undefined> {
   const isUnknown = await isReached(async () => hasNote(await showRoutes(testbed), 'unreadable'), PROMISE_MS)
   return isUnknown ? undefined : 'the routes of a node over its quota are not shown as unknown'
-}
-
-async function findUnpagedPort({ leaf, receivers }: Testbed): Promise<string | undefined> {
-  const { ports, repair } = leaf.failPorts()
-  const isPaged = () => receivers!.pager.events.some((event) => isAboutPort(event, ports[0]!))
-  const isInTime = await isReached(isPaged, DELIVERY_DEADLINE_MS)
-  repair()
-  return isInTime ? undefined : `${ports[0]} did not page within ${DELIVERY_DEADLINE_MS / 1000} s`
 }
 
 /** @param start the number of events that the pager had before the leak */
