@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { TIERS } from './scripts/tiers.mjs'
@@ -16,16 +15,6 @@ const shown = ['default', new WhyReporter(), ...(isQuick ? [new BudgetReporter()
 // Cache compiled code for Vitest and the programs under test, as the installed services do.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
 
-/** `import source from './lua/batch.lua'` is the file's text, as in the bundles (scripts/build.mjs). */
-const luaAsText = {
-  name: 'lua-as-text',
-  enforce: 'pre',
-  async load(id) {
-    if (!id.endsWith('.lua')) return null
-    return `export default ${JSON.stringify(await readFile(id, 'utf8'))}`
-  },
-}
-
 /**
  * How many test files of a tier run at a time. Clusters run against the product's timeouts of 0.5 to 3 s, so
  * test/setup/admission.ts starts the third only on a CPU with time to spare. Booted machines share one
@@ -39,18 +28,18 @@ const GROUP = { unit: 1, integration: 1, cluster: 2, system: 2, machines: 3 }
 const POLL_INTERVAL_MS = { unit: 50, integration: 50, cluster: 200, system: 200, machines: 1000 }
 
 /** With V8's small first limits, a worker that computes spends a tenth of its time marking its heap. */
-const WORKER_OPTIONS = ['--initial-old-space-size=256', '--min-semi-space-size=16']
+const HEAP_OPTIONS = ['--initial-old-space-size=256', '--min-semi-space-size=16']
+const MODULE_HOOKS = join(import.meta.dirname, 'test/setup/module-hooks.ts')
 
 export default defineConfig({
-  plugins: [luaAsText],
   test: {
-    // CI starts Vitest ten times, and each start would transform the same modules.
-    fsModuleCache: true,
+    // Node loads the modules itself. Vite's runner reaches each import through a getter, which slows the
+    // tests that compute by a tenth, and lets the import of a missing name pass.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     globalSetup: ['test/setup/leaks.ts'],
     sequence: { sequencer: LongestFirst },
     reporters: json ? [...shown, ['json', { outputFile: json }]] : [...shown],
     projects: Object.keys(TIERS).map((tier) => ({
-      // Without Vite options of their own, the tiers share one server, which transforms each module once.
       extends: true,
       test: {
         name: tier,
@@ -70,7 +59,7 @@ export default defineConfig({
         expect: { poll: { timeout: 60_000, interval: POLL_INTERVAL_MS[tier] } },
         // By default a message shows 40 characters of each value, and CI's summary has only the message.
         chaiConfig: { truncateThreshold: 2000 },
-        execArgv: WORKER_OPTIONS,
+        execArgv: [...HEAP_OPTIONS, `--import=${MODULE_HOOKS}`],
         maxWorkers: WORKERS[tier],
         // A process per file would spend 0.35 s of CPU on loading the same modules again.
         isolate: tier === 'machines',

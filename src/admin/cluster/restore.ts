@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { freemem } from 'node:os'
 import { basename } from 'node:path'
 import type { Redis } from 'ioredis'
 import { errorMessage } from '../../base/platform/log.ts'
@@ -14,7 +15,6 @@ import {
   stageBackupForRestore,
   stageDrillEnd,
 } from '../../cluster/backup/restore-staging.ts'
-import { readAvailableMemoryBytes } from '../../cluster/backup/retention.ts'
 import { readBackupSummary, type StoreSummary } from '../../cluster/backup/store-summary.ts'
 import { TempRedis } from '../../cluster/backup/temp-redis.ts'
 import type { restoreDataRoute } from '../../protocol/cluster/backup-routes.ts'
@@ -172,7 +172,7 @@ async function loadBackup(tempRedis: TempRedis, path: string, identities: readon
   using reader = new BackupReader()
   const bytes = await tempRedis.unpack(path, identities, reader)
   const needed = MEMORY_PER_UNPACKED_BYTE * bytes
-  const available = readAvailableMemoryBytes()
+  const available = freemem()
   if (available < needed) {
     throw new Error(
       `This server has ${formatSiUnits(available, 'B')} of memory available, but loading ${path} to verify it may need ${formatSiUnits(needed, 'B')}`,

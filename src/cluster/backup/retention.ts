@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync } from 'node:fs'
+import { rmSync, statSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import type { BackupSettings } from '../../base/config/netq-yml.ts'
 import { CLOCK_TOLERANCE_MS } from '../../base/platform/clock.ts'
@@ -22,12 +22,6 @@ const MIN_RESERVED_BYTES = 128 * 1024 * 1024
 export async function readSpareDiskBytes(directory: string): Promise<number> {
   const { bavail, blocks, bsize } = await statfs(directory)
   return bavail * bsize - Math.max(MIN_RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize)
-}
-
-/** Returns the memory available without swapping, in bytes. */
-export function readAvailableMemoryBytes(): number {
-  const [, kib = '0'] = /^MemAvailable:\s+(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'utf8')) ?? []
-  return Number(kib) * 1024
 }
 
 type RetentionSettings = Pick<BackupSettings, 'keep' | 'maxAgeMs'>

@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs'
+import { freemem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
@@ -8,7 +9,6 @@ import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { AofSnapshot } from './aof-snapshot.ts'
 import { encryptFile, readBackupRecipients } from './encryption.ts'
-import { readAvailableMemoryBytes } from './retention.ts'
 import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './store-summary.ts'
 import { TempRedis } from './temp-redis.ts'
 
@@ -104,7 +104,7 @@ async function verify(
 ): Promise<string> {
   await tempRedis.unpack(target)
   const usedBytes = new RedisInfo(await store.info('memory')).requireNumber('used_memory')
-  if (readAvailableMemoryBytes() < COPY_MEMORY_FACTOR * usedBytes) {
+  if (freemem() < COPY_MEMORY_FACTOR * usedBytes) {
     await tempRedis.checkWithoutLoading(target, baseBytes)
     return 'verified with redis-check-aof (not enough memory to load it)'
   }

@@ -19,9 +19,8 @@ import { until } from '../../support/until.ts'
 
 /** Loads a second copy of the product, whose registry has one more setting. The static imports lack it. */
 async function loadWithNewSetting() {
-  vi.resetModules()
-  const { defineScalarSetting } = await import('../../../src/settings/framework/scalar-setting.ts')
-  const { SCALAR_SETTINGS } = await import('../../../src/settings/scalar-settings.ts')
+  const { defineScalarSetting } = await import('../../../src/settings/framework/scalar-setting.ts?copy=1')
+  const { SCALAR_SETTINGS } = await import('../../../src/settings/scalar-settings.ts?copy=1')
   SCALAR_SETTINGS.push(
     defineScalarSetting({
       name: 'night-mode',
@@ -33,10 +32,10 @@ async function loadWithNewSetting() {
     }),
   )
   return {
-    ...(await import('../../../src/app/cts-auth.ts')),
-    ...(await import('../../../src/cli/main.ts')),
-    ...(await import('../../../src/cluster/peers/client.ts')),
-    ...(await import('../../../src/cluster/peers/server.ts')),
+    ...(await import('../../../src/app/cts-auth.ts?copy=1')),
+    ...(await import('../../../src/cli/main.ts?copy=1')),
+    ...(await import('../../../src/cluster/peers/client.ts?copy=1')),
+    ...(await import('../../../src/cluster/peers/server.ts?copy=1')),
   }
 }
 
@@ -60,8 +59,6 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await daemon?.stop()
-  // Test files share their modules, and later ones must not see the setting.
-  vi.resetModules()
   for (const name of ['sentinel', 'redis'] as const) await createChildProcessSupervisor(paths).stop(name)
   rmSync(paths.root, { recursive: true, force: true })
 })

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { SourceReadResult } from '../../../src/agent/sources/exec.ts'
 import { readVtySource } from '../../../src/agent/sources/frr-vty.ts'
 import { FrrDaemonWatch } from '../../../src/agent/sources/frr-watch.ts'
-import * as sources from '../../../src/agent/sources/read-source.ts'
+import { LOCAL_NODE } from '../../../src/agent/sources/node-access.ts'
 import { FrrConfigParser, frrConfigSource } from '../../../src/collect/linux/config/frr-config.ts'
 import { bgpSummarySource } from '../../../src/collect/linux/routing/bgp.ts'
 import { defineVtySource } from '../../../src/tables/core/source-definitions.ts'
@@ -182,9 +183,9 @@ describe('a vtysh wrapper script', () => {
     })
 
     it('emits the rows of the other ASICs, and marks the table as unreadable', async () => {
-      const result = await queryAsics('echo "container bgp1 is not running" >&2; exit 1')
+      await queryAsics('echo "container bgp1 is not running" >&2; exit 1')
       // The group would otherwise use this machine's FRR run directory.
-      vi.spyOn(sources, 'readTableSource').mockResolvedValue(result)
+      vi.spyOn(LOCAL_NODE, 'listDirectory').mockImplementation(() => readdir('/no-frr-here'))
       const onRows = vi.fn()
       const { group, health } = createPollGroup(getLinuxTable('bgp'), { onRows })
       group.pollAll()

@@ -42,7 +42,7 @@ async function startConsole(fetchAccount: Sessions['fetchAccount'], others: Part
 test('answers a bug with 500 and logs its stack', async () => {
   const { get, errors } = await startConsole(() => Promise.reject(new TypeError('x is not a function')))
   expect(await (await get()).json()).toMatchObject({ status: 500, code: 'internal-error' })
-  expect(errors).toEqual([expect.stringMatching(/x is not a function .*handler\.test\.ts:\d+/)])
+  expect(errors).toEqual([expect.stringMatching(/x is not a function .*handler\.test\.ts\S*:\d+/)])
 })
 
 test('answers with 503 while netqd is down', async () => {

@@ -28,7 +28,7 @@ test.each([
   expect(reply.problem).toMatchObject({ status: 500, title: 'Internal Server Error', code: 'internal-error' })
   expect(reply.headers).toBeUndefined()
   expect(reply.body).not.toContain('secret')
-  expect(logged).toEqual([expect.stringMatching(/^error: .*secret detail.*reply\.test\.ts:\d+/)])
+  expect(logged).toEqual([expect.stringMatching(/^error: .*secret detail.*reply\.test\.ts\S*:\d+/)])
 })
 
 test('a thrown value that is not an Error is a bug', () => {

@@ -1,17 +1,18 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 
 const SERVER_TIME = Date.parse('2026-11-23T15:00:00Z')
 const HEADERS = { date: new Date(SERVER_TIME).toUTCString(), 'cache-control': 'no-store' }
 
-beforeEach(() => {
-  vi.resetModules()
-})
+let copyCount = 0
+
 afterEach(() => {
   vi.useRealTimers()
 })
 
 async function readClockAfter(browserTime: number, headers: Record<string, string>, elapsedMs = 50) {
-  const { getServerTime, syncServerClock } = await import('../../../web/lib/server-clock.ts')
+  const { getServerTime, syncServerClock } = await import(
+    `../../../web/lib/server-clock.ts?copy=${++copyCount}`
+  )
   vi.setSystemTime(browserTime)
   syncServerClock(new Headers(headers), elapsedMs)
   return getServerTime()

@@ -12,13 +12,13 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { syncBuiltinESMExports } from 'node:module'
+import os, { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { endChild } from '../../../../lab/util/child.ts'
 import { resolvePaths } from '../../../../src/base/platform/paths.ts'
-import * as retention from '../../../../src/cluster/backup/retention.ts'
 import { writeVerifiedCopy } from '../../../../src/cluster/backup/verified-copy.ts'
 import { findAofProblem } from '../../../../src/cluster/redis/data-directory.ts'
 import { readStoreEngine } from '../../../../src/cluster/redis/engine.ts'
@@ -112,8 +112,12 @@ describe.each([
   ['without memory to load it', 0, 'verified with redis-check-aof (not enough memory to load it)'],
 ])('a copy of the store, %s,', (_, memory, method) => {
   const start = async () => {
-    const fakeMemory = vi.spyOn(retention, 'readAvailableMemoryBytes').mockReturnValue(memory)
-    onTestFinished(() => fakeMemory.mockRestore())
+    const fakeMemory = vi.spyOn(os, 'freemem').mockReturnValue(memory)
+    syncBuiltinESMExports()
+    onTestFinished(() => {
+      fakeMemory.mockRestore()
+      syncBuiltinESMExports()
+    })
     return startFilledStore()
   }
 

@@ -411,7 +411,7 @@ describe('errors are problem documents', () => {
     const result = await get('agents')
     expectProblem(result, { status: 500, code: 'internal-error' })
     expect(result.headers['retry-after']).toBeUndefined()
-    expect(server.logged.at(-1)).toMatch(/x is not a function .*handler\.test\.ts:\d+/)
+    expect(server.logged.at(-1)).toMatch(/x is not a function .*handler\.test\.ts\S*:\d+/)
   })
 
   it('returns 431 for oversized headers, and 400 for malformed HTTP', async () => {

@@ -140,7 +140,7 @@ it('sends a bug as an internal error, and logs it once with its stack', async ()
   const before = queryCount
   await until('the query has failed again', () => queryCount > before)
   expect(server.logged.filter((line) => line.includes('x is not a function'))).toEqual([
-    expect.stringContaining('watch.test.ts:'),
+    expect.stringMatching(/watch\.test\.ts\S*:\d+/),
   ])
   reader.response.destroy()
 })

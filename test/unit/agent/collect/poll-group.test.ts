@@ -4,8 +4,8 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import type { TablePollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import type { RowSink } from '../../../../src/agent/pipeline-interfaces.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
+import { LOCAL_NODE } from '../../../../src/agent/sources/node-access.ts'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
-import * as subjects from '../../../../src/agent/sources/subjects.ts'
 import { parseJsonObjects } from '../../../../src/collect/linux/core/json.ts'
 import { type LinuxTableDefinition, whenAllSilent } from '../../../../src/collect/linux/core/linux-table.ts'
 import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
@@ -118,7 +118,12 @@ it('does not report a program as removed that it first needs, and misses, later'
 })
 
 it('follows a subject that comes and goes while its program is missing, with a fake kernel', async () => {
-  const kernel = vi.spyOn(subjects, 'mayHaveSubject').mockResolvedValue(false)
+  let hasSubject = false
+  // Of the calls into the node, only the question for the subject has a boolean result.
+  const kernel = vi.spyOn(LOCAL_NODE, 'enter').mockImplementation((call) => {
+    const result = call()
+    return typeof result === 'boolean' ? hasSubject : result
+  })
   onTestFinished(() => kernel.mockRestore())
   const source: ExecSource = {
     kind: 'exec',
@@ -133,7 +138,7 @@ it('follows a subject that comes and goes while its program is missing, with a f
     [true, { wireguard: ['wireguard'] }],
     [false, {}],
   ] as const) {
-    kernel.mockResolvedValue(exists)
+    hasSubject = exists
     group.trigger(new Set(['link']))
     await expect.poll(() => health.unseen).toEqual(unseen)
     expect(health.unreadable).toEqual({})

@@ -113,5 +113,5 @@ test('a query whose client has disconnected in the queue is not run', async () =
 test('the RPC listener answers a bug with 500 and logs its stack', async () => {
   const { cli, errors } = await startNetqd()
   expect(await cli('bug')).toMatch(/^500 .*"code":"internal-error"/)
-  expect(errors).toEqual([expect.stringMatching(/x is not a function .*scheduler\.test\.ts:\d+/)])
+  expect(errors).toEqual([expect.stringMatching(/x is not a function .*scheduler\.test\.ts\S*:\d+/)])
 })
