@@ -85,7 +85,8 @@ export const SERVICE_CATALOG = {
     unit: 'netqd',
     log: 'var/log/netqd.log',
     // With V8's default, indexing large tables leaves the main thread with over 100 MB of young generation.
-    nodeOptions: ['--max-semi-space-size=16'],
+    // Without the initial size, a full collection that frees little takes a quarter of the start's CPU time.
+    nodeOptions: ['--max-semi-space-size=16', '--initial-old-space-size=32'],
     directories: { '/var/lib/netq/netqd': 0o755 },
     stopTimeoutS: 10,
     watchdogS: 60,
