@@ -13,7 +13,7 @@ import { compactHostLog } from '../src/history/ingest/compactor.ts'
 import { readStateAt } from '../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../src/store/client/keys.ts'
-import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup-layout.ts'
+import { type HistoryBackup, sumFileSizes } from '../src/store/history-manifest.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { generateChange, writeMonth } from './synthetic-history.ts'
 

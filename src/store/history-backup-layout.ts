@@ -5,42 +5,14 @@
 import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { z } from 'zod'
+import { attempt } from '../base/attempt.ts'
 import { listDirectory, openUntrustedFile } from '../base/platform/files.ts'
-import { requireSupportedVersion } from '../base/platform/storage-format.ts'
-import { parseJsonWithSchema } from '../protocol/values/schemas.ts'
 
 const MAX_MANIFEST_BYTES = 4 * 2 ** 20
 const CHAIN_NAME = /^([0-9a-f]{16})_([0-9a-f]{16})_(\d+)$/
 const MANIFEST_NAME = /^\d{6}\.json$/
 /** A file with history in clear text, complete or not. */
 const PLAIN_FILE_NAME = /^\d{6}\.(base|delta|tail)(?!\.age)/
-
-const backupFileSchema = z.object({
-  name: z.string().regex(/^\d{6}\.(base|delta|tail)(\.age)?$/),
-  /** Of the file as stored, so that an encrypted copy can be checked without the key. */
-  bytes: z.int().nonnegative(),
-  sha256: z.string().regex(/^[0-9a-f]{64}$/),
-})
-
-const manifestSchema = z.object({
-  formatVersion: z.int(),
-  /** The format version of the history database. */
-  historyVersion: z.int(),
-  /** When the backup was made, and the time range that it covers; ms since the epoch. */
-  createdMs: z.int(),
-  beginMs: z.int(),
-  untilMs: z.int(),
-  /** The last journal row that is included. */
-  position: z.object({ seq: z.int(), nonce: z.int() }),
-  /** The files to apply, in order: the base, the deltas, and at most one tail. */
-  files: z.array(backupFileSchema).min(1),
-  /** The public keys to which all the files are encrypted. Absent if they are not encrypted. */
-  recipients: z.array(z.string()).min(1).optional(),
-})
-
-export type HistoryBackupFile = z.infer<typeof backupFileSchema>
-export type HistoryManifest = z.infer<typeof manifestSchema>
 
 /** A directory with one full backup of a history database and the increments since. */
 export interface HistoryBackupChain {
@@ -51,8 +23,11 @@ export interface HistoryBackupChain {
   readonly startedMs: number
 }
 
-export interface HistoryBackup extends HistoryBackupChain {
-  readonly manifest: HistoryManifest
+/** A manifest as it is on the disk. history-manifest.ts parses it. */
+export interface StoredManifest {
+  readonly chain: HistoryBackupChain
+  readonly path: string
+  readonly text: string
 }
 
 export const formatBackupChainName = (chain: Omit<HistoryBackupChain, 'directory'>): string =>
@@ -83,46 +58,25 @@ export const listPlainFiles = ({ directory }: HistoryBackupChain): string[] =>
 export const listUnencryptedChains = (root: string): HistoryBackupChain[] =>
   listBackupChains(root).filter((chain) => listPlainFiles(chain).length > 0)
 
-/** Throws if the manifest is invalid, or NewerFormatError if a later release wrote it. */
-function readManifest({ directory }: HistoryBackupChain, name: string): HistoryManifest {
-  const path = join(directory, name)
+export function readStoredManifest(chain: HistoryBackupChain, name: string): StoredManifest {
+  const path = join(chain.directory, name)
   const text = withFile(path, (file) =>
     fstatSync(file).size > MAX_MANIFEST_BYTES ? '' : readFileSync(file, 'utf8'),
   )
-  const invalid = `${path} is not a valid manifest`
-  const { formatVersion } = parseJsonWithSchema(z.object({ formatVersion: z.int() }), text, invalid)
-  requireSupportedVersion('history-backup', path, formatVersion)
-  const manifest = parseJsonWithSchema(manifestSchema, text, invalid)
-  requireSupportedVersion('history', path, manifest.historyVersion)
-  return manifest
+  return { chain, path, text }
 }
 
-/** Reads a manifest, and throws unless each of its files exists and has the recorded size. */
-export function readCompleteBackup(chain: HistoryBackupChain, manifestName: string): HistoryBackup {
-  const manifest = readManifest(chain, manifestName)
-  for (const { name, bytes } of manifest.files) {
-    const path = join(chain.directory, name)
-    const { size } = withFile(path, (file) => fstatSync(file))
-    if (size !== bytes) throw new Error(`${path} has ${size} bytes instead of ${bytes}`)
-  }
-  return { ...chain, manifest }
-}
+/** Reads the newest manifest of each chain below `root`, if it can be read. The newest chain is first. */
+export const readNewestManifests = (root: string): StoredManifest[] =>
+  listBackupChains(root).flatMap((chain) => {
+    const readNewest = () =>
+      listBackupManifests(chain)
+        .slice(0, 1)
+        .map((name) => readStoredManifest(chain, name))
+    return attempt(readNewest, [])
+  })
 
-/** Returns the newest backup below `root` by its manifest alone, for status output. */
-export function findNewestHistoryBackup(root: string): HistoryBackup | undefined {
-  for (const chain of listBackupChains(root)) {
-    try {
-      const [name] = listBackupManifests(chain)
-      if (name !== undefined) return { ...chain, manifest: readManifest(chain, name) }
-    } catch {
-      // An unreadable manifest is not a backup; the age of the previous one then raises the alarm.
-    }
-  }
-  return undefined
-}
-
-export const sumFileSizes = (files: readonly HistoryBackupFile[]): number =>
-  files.reduce((sum, { bytes }) => sum + bytes, 0)
+export const readFileSize = (path: string): number => withFile(path, (file) => fstatSync(file).size)
 
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')

@@ -22,7 +22,8 @@ import { REDIS_PORT } from '../store/client/constants.ts'
 import { formatClusterField } from '../store/client/keys.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { StoreWatcher } from '../store/client/store-watcher.ts'
-import { findNewestHistoryBackup } from '../store/history-backup-layout.ts'
+import { readNewestManifests } from '../store/history-backup-layout.ts'
+import { findNewestHistoryBackup } from '../store/history-manifest.ts'
 import { parseStoredAlerts, scanObserved } from '../store/read/alerts.ts'
 import { AlertReporter } from './alert-reporter.ts'
 import { DeploymentFollower } from './deployment-follower.ts'
@@ -195,7 +196,7 @@ export class LabSession {
   private async createFirstBackup(signal: AbortSignal): Promise<void> {
     const backUp = () =>
       this.run('config', 'ts', 'backup').then(
-        () => findNewestHistoryBackup(this.paths.historyBackups) !== undefined,
+        () => findNewestHistoryBackup(readNewestManifests(this.paths.historyBackups)) !== undefined,
         (error: unknown) => {
           this.log.warning(errorMessage(error))
           return true

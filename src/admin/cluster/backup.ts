@@ -4,7 +4,7 @@ import { waitForHungDirectory } from '../../cluster/backup/reader.ts'
 import { triggerBackup } from '../../cluster/backup/trigger.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../protocol/messages/progress.ts'
-import { sumFileSizes } from '../../store/history-backup-layout.ts'
+import { sumFileSizes } from '../../store/history-manifest.ts'
 import { emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 import { fetchBackupInventory } from './backup-inventory.ts'
 

@@ -12,7 +12,8 @@ import { type HistoryStats, historyStatsSchema } from '../../protocol/history/hi
 import { historyStatsRoute } from '../../protocol/history/routes.ts'
 import { EXIT_STATUS } from '../../protocol/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../protocol/messages/progress.ts'
-import { type HistoryBackup, isHistoryImportPending } from '../../store/history-backup-layout.ts'
+import { isHistoryImportPending } from '../../store/history-backup-layout.ts'
+import type { HistoryBackup } from '../../store/history-manifest.ts'
 
 /** How long the command waits for the import, which then continues in the background. */
 const IMPORT_WAIT_MS = 10_000

@@ -7,4 +7,4 @@ const respond = (response: ReaderResponse) => process.stdout.write(`${JSON.strin
 // The parent has exited.
 process.stdout.on('error', () => process.exit(1))
 respond({})
-for await (const line of createInterface(process.stdin)) respond(runReaderOperation(JSON.parse(line)))
+for await (const line of createInterface(process.stdin)) respond(await runReaderOperation(JSON.parse(line)))

@@ -11,13 +11,8 @@ import { errorMessage } from '../../base/platform/log.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import { isAgeRecipient } from '../../base/text/parse/age-keys.ts'
-import {
-  formatStagedBackupName,
-  type HistoryBackup,
-  type HistoryBackupFile,
-  listStagedBackupFiles,
-  sumFileSizes,
-} from '../../store/history-backup-layout.ts'
+import { formatStagedBackupName, listStagedBackupFiles } from '../../store/history-backup-layout.ts'
+import { type HistoryBackup, type HistoryBackupFile, sumFileSizes } from '../../store/history-manifest.ts'
 import { requireIdentities } from './encryption.ts'
 import { toUnusableError } from './history-search.ts'
 import { BackupDirectoryError, BackupReader } from './reader.ts'

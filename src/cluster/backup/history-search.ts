@@ -5,12 +5,11 @@ import type { InstallPaths } from '../../base/platform/paths.ts'
 import { NewerFormatError } from '../../base/platform/storage-format.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../store/client/keys.ts'
 import {
-  type HistoryBackup,
   type HistoryBackupChain,
   listBackupChains,
   listBackupManifests,
-  readCompleteBackup,
 } from '../../store/history-backup-layout.ts'
+import { type HistoryBackup, readCompleteBackup } from '../../store/history-manifest.ts'
 
 /** The servers of one cluster start their histories about this far apart; a second copy adds nothing. */
 const SAME_BEGIN_MS = 60_000

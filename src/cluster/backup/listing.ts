@@ -3,7 +3,7 @@ import { pluralize } from '../../base/text/format/plurals-and-periods.ts'
 import { formatTable } from '../../base/text/format/table.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import { formatIsoSeconds } from '../../base/text/parse/time.ts'
-import { type HistoryBackup, sumFileSizes } from '../../store/history-backup-layout.ts'
+import { type HistoryBackup, sumFileSizes } from '../../store/history-manifest.ts'
 import type { BackupFile } from './files.ts'
 
 export interface BackupListing {

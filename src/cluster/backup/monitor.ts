@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { readNetqConfig } from '../../base/config/netq-yml.ts'
 import type { InstallPaths } from '../../base/platform/paths.ts'
 import type { BackupStatus } from '../../protocol/cluster/server-report.ts'
+import { findNewestHistoryBackup } from '../../store/history-manifest.ts'
 import { findNewestBackup, listPreRestoreCopies, sortNewestFirst } from './files.ts'
 import type { BackupListing } from './listing.ts'
 import { BackupDirectoryError, BackupReader } from './reader.ts'
@@ -80,8 +81,11 @@ export class BackupMonitor {
       ...(await reader.call(backup, 'listBackups', [backup])),
       ...(await reader.call(olderBackups, 'listBackups', [olderBackups])),
     ])
-    const history = await reader.call(historyBackups, 'describeHistory', [historyBackups])
+    const { manifests, unencryptedHistory } = await reader.call(historyBackups, 'describeHistory', [
+      historyBackups,
+    ])
+    const history = findNewestHistoryBackup(manifests)
     this.names = backups.map(({ name }) => name)
-    return { backups, safetyCopies: listPreRestoreCopies(this.paths), ...history }
+    return { backups, safetyCopies: listPreRestoreCopies(this.paths), history, unencryptedHistory }
   }
 }

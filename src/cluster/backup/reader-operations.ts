@@ -2,9 +2,9 @@
 import { closeSync, readSync, statfsSync } from 'node:fs'
 import { openUntrustedFile } from '../../base/platform/files.ts'
 import { errorMessage } from '../../base/platform/log.ts'
-import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
+import { listUnencryptedChains, readNewestManifests } from '../../store/history-backup-layout.ts'
 import { listBackupsInDirectory } from './files.ts'
-import { findHistoryBackups } from './history-search.ts'
+import type { findHistoryBackups } from './history-search.ts'
 
 /** Bounds the pauses of the caller's event loop. */
 const CHUNK_BYTES = 256 * 1024
@@ -22,10 +22,12 @@ const operations = {
   },
   listBackups: listBackupsInDirectory,
   describeHistory: (root: string) => ({
-    history: findNewestHistoryBackup(root),
+    manifests: readNewestManifests(root),
     unencryptedHistory: listUnencryptedChains(root).map(({ directory }) => directory),
   }),
-  findHistoryBackups,
+  /** Only a restore needs the schemas, which would double the cost of the listing of every minute. */
+  findHistoryBackups: async (...args: Parameters<typeof findHistoryBackups>) =>
+    (await import('./history-search.ts')).findHistoryBackups(...args),
   open: openUntrustedFile,
   /** Returns the next chunk in Base64, or '' at the end of the file. */
   read(fd: number): string {
@@ -47,9 +49,9 @@ export interface ReaderResponse {
   readonly error?: Pick<NodeJS.ErrnoException, 'message' | 'code' | 'syscall'>
 }
 
-export function runReaderOperation({ name, args }: ReaderRequest): ReaderResponse {
+export async function runReaderOperation({ name, args }: ReaderRequest): Promise<ReaderResponse> {
   try {
-    return { value: Reflect.apply(operations[name], undefined, args) }
+    return { value: await Reflect.apply(operations[name], undefined, args) }
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException
     return { error: { message: errorMessage(error), code, syscall } }

@@ -51,7 +51,7 @@ export class BackupReader implements Disposable {
     name: Name,
     args: Parameters<ReaderOperations[Name]>,
     timeoutMs = DIRECTORY_TIMEOUT_MS,
-  ): Promise<ReturnType<ReaderOperations[Name]>> {
+  ): Promise<Awaited<ReturnType<ReaderOperations[Name]>>> {
     // Some file systems let no signal end a wait. One process per directory waits for those.
     if (processes.values().some((hungIn) => hungIn === directory)) throw new BackupDirectoryError(directory)
     const channel = this.channel ?? this.start()
@@ -63,7 +63,7 @@ export class BackupReader implements Disposable {
       throw new BackupDirectoryError(directory)
     })
     if (error) throw Object.assign(new Error(error.message), error)
-    return value as ReturnType<ReaderOperations[Name]>
+    return value as Awaited<ReturnType<ReaderOperations[Name]>>
   }
 
   /** Rejects with BackupDirectoryError unless the directory's file system works. */

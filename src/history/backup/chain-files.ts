@@ -4,14 +4,8 @@ import { basename, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { ENCRYPTED_SUFFIX, encryptToFile } from '../../base/platform/age.ts'
 import { commitTempFile, replaceFile } from '../../base/platform/files.ts'
-import {
-  type HistoryBackup,
-  type HistoryBackupChain,
-  type HistoryBackupFile,
-  type HistoryManifest,
-  hashFile,
-  listBackupManifests,
-} from '../../store/history-backup-layout.ts'
+import { type HistoryBackupChain, hashFile, listBackupManifests } from '../../store/history-backup-layout.ts'
+import type { HistoryBackup, HistoryBackupFile, HistoryManifest } from '../../store/history-manifest.ts'
 
 /** Unencrypted chains keep version 1, so that earlier releases can restore them. */
 const PLAIN_FORMAT_VERSION = 1

@@ -7,15 +7,17 @@ import { FORMAT_VERSIONS, NewerFormatError } from '../../base/platform/storage-f
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import {
   formatBackupChainName,
-  type HistoryBackup,
   type HistoryBackupChain,
-  type HistoryBackupFile,
   isHistoryImportPending,
   listBackupChains,
   listBackupManifests,
+} from '../../store/history-backup-layout.ts'
+import {
+  type HistoryBackup,
+  type HistoryBackupFile,
   readCompleteBackup,
   sumFileSizes,
-} from '../../store/history-backup-layout.ts'
+} from '../../store/history-manifest.ts'
 import { readUsedBytes } from '../maintenance/size-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
 import { commitManifest, DraftFile, formatNextRun, removeChain } from './chain-files.ts'

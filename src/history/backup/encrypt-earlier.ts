@@ -8,15 +8,17 @@ import { listDirectory, openUntrustedFile, syncDirectory } from '../../base/plat
 import { errorMessage } from '../../base/platform/log.ts'
 import { formatSiUnits } from '../../base/text/format/units.ts'
 import {
-  type HistoryBackup,
   type HistoryBackupChain,
-  type HistoryBackupFile,
   listBackupManifests,
   listPlainFiles,
   listUnencryptedChains,
+} from '../../store/history-backup-layout.ts'
+import {
+  type HistoryBackup,
+  type HistoryBackupFile,
   readCompleteBackup,
   sumFileSizes,
-} from '../../store/history-backup-layout.ts'
+} from '../../store/history-manifest.ts'
 import { commitManifest, formatNextRun, publishEncrypted, removeChain } from './chain-files.ts'
 import type { HistoryBackupOptions } from './create.ts'
 

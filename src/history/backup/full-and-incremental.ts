@@ -5,7 +5,7 @@
  */
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
-import type { HistoryManifest } from '../../store/history-backup-layout.ts'
+import type { HistoryManifest } from '../../store/history-manifest.ts'
 import { JOURNALED_TABLES } from '../storage/backup-change-journal.ts'
 import type { DraftFile } from './chain-files.ts'
 

@@ -39,7 +39,8 @@ import { parseStoredRowText } from '../../../src/protocol/core/batch.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { findNewestHistoryBackup, listStagedBackupFiles } from '../../../src/store/history-backup-layout.ts'
+import { listStagedBackupFiles, readNewestManifests } from '../../../src/store/history-backup-layout.ts'
+import { findNewestHistoryBackup } from '../../../src/store/history-manifest.ts'
 import { migrateStore } from '../../../src/store/migrate-store.ts'
 import {
   createLog,
@@ -130,7 +131,12 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
   async 'history-backup'(paths) {
     const keyPath = join(paths.olderBackups, 'test-key.txt')
     const identities = existsSync(keyPath) ? await parseIdentityFile(readText(keyPath)) : []
-    await stageHistoryRestore(paths, [findNewestHistoryBackup(paths.historyBackups)!], 'id', identities)
+    await stageHistoryRestore(
+      paths,
+      [findNewestHistoryBackup(readNewestManifests(paths.historyBackups))!],
+      'id',
+      identities,
+    )
     const [base, ...increments] = listStagedBackupFiles(dirname(paths.history)).map(({ path }) => path)
     expect(increments).toHaveLength(2)
     for (const increment of increments) applyIncrementalBackup(base, increment)

@@ -137,7 +137,11 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cluster/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup-layout.ts': {
     why: 'file names',
-    literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/', '/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
+    literals: ['/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
+  },
+  'src/store/history-manifest.ts': {
+    why: 'file names',
+    literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/'],
   },
   'src/store/migrations/silences.ts': {
     why: 'comments of earlier releases',

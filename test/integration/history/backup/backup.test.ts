@@ -31,11 +31,8 @@ import { readStateAt } from '../../../../src/history/read/point-in-time-reader.t
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLineEncoders } from '../../../../src/protocol/core/batch.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
-import {
-  listBackupChains,
-  listUnencryptedChains,
-  sumFileSizes,
-} from '../../../../src/store/history-backup-layout.ts'
+import { listBackupChains, listUnencryptedChains } from '../../../../src/store/history-backup-layout.ts'
+import { sumFileSizes } from '../../../../src/store/history-manifest.ts'
 import { decryptWithAge, generateAgeKey } from '../../../support/age.ts'
 import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
 import { countRuns } from '../../../support/thorough.ts'
