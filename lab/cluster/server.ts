@@ -54,9 +54,11 @@ export class LabServer {
     this.inside = inside
     this.programs = programs
     this.paths = resolvePaths(root)
+    // Two builds that shared a cache of compiled code would keep replacing each other's.
+    const ownCache = programs === BUNDLE_DIR ? {} : { NODE_COMPILE_CACHE: join(programs, '.compile-cache') }
     this.services = createChildProcessSupervisor(
       this.paths,
-      { ...process.env, NETQ_ADDRESS: address, ...environment },
+      { ...process.env, ...ownCache, NETQ_ADDRESS: address, ...environment },
       inside,
       undefined,
       programs,
