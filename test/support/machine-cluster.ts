@@ -69,6 +69,9 @@ export class MachineCluster {
           : installNode(machine))
       }),
     )
+    // While thirty services start on two cores, cts-auth can take longer to answer than the CLI waits.
+    await expectHealthy(this.set.machines)
+    for (const name of SERVERS) await this.waitForOutput(name, 'netq config ts show server', / ok /)
     for (const name of SERVERS)
       await this.run(name, `netq config ts add server ${SERVER_ADDRESSES.join(' ')}`)
     await this.run('switch', `netq config add server ${SERVER_ADDRESSES.join(' ')}`)
