@@ -9,6 +9,8 @@ import type { ParsedUpload, UploadKind } from './parsers.ts'
 
 /** The time is below the 60 s for which the CLI waits. */
 const PARSE_LIMITS = { timeoutMs: 30_000, heapMiB: 512 }
+/** A thread takes far longer to start than a usual file to parse, and one edit in the console needs several. */
+const IDLE_THREAD_MS = 15_000
 
 type TaskKind = UploadKind | 'configuration'
 
@@ -25,6 +27,35 @@ const ADVICE_BY_KIND: Readonly<Record<TaskKind, string>> = {
 
 /** Files are parsed one at a time, so that the memory limit holds for all requests together. */
 let queue: Promise<unknown> = Promise.resolve()
+
+interface ParseThread {
+  readonly channel: ThreadChannel<ParseCalls>
+  readonly worker: Worker
+  readonly heapMiB: number
+  idleTimer?: NodeJS.Timeout
+}
+
+let lastThread: ParseThread | undefined
+
+/** Returns the thread of the last file if it still runs with this limit, or else a new one. */
+async function acquireThread(heapMiB: number): Promise<ParseThread> {
+  clearTimeout(lastThread?.idleTimer)
+  if (lastThread?.heapMiB !== heapMiB || lastThread.channel.endError) {
+    await lastThread?.channel.close()
+    const worker = new Worker(join(BUNDLE_DIR, 'cts-parse-worker.js'), {
+      resourceLimits: { maxOldGenerationSizeMb: heapMiB },
+    })
+    lastThread = { channel: new ThreadChannel<ParseCalls>(worker), worker, heapMiB }
+  }
+  lastThread.worker.ref()
+  return lastThread
+}
+
+/** Ends the thread, which frees its memory, unless another file follows soon. */
+function releaseThread(thread: ParseThread): void {
+  thread.worker.unref()
+  thread.idleTimer = setTimeout(() => void thread.channel.close(), IDLE_THREAD_MS).unref()
+}
 
 /** Parses the file of a request. Throws an ApiError that lists its mistakes. */
 export async function parseUpload<K extends UploadKind>(
@@ -56,13 +87,10 @@ export function parseInWorker<Result extends object>(
   // The time in the queue counts.
   const deadline = performance.now() + timeoutMs
   const result = queue.then(async () => {
-    const worker = new Worker(join(BUNDLE_DIR, 'cts-parse-worker.js'), {
-      resourceLimits: { maxOldGenerationSizeMb: heapMiB },
-    })
-    const thread = new ThreadChannel<ParseCalls>(worker)
+    const thread = await acquireThread(heapMiB)
     try {
       const remainingMs = Math.max(0, deadline - performance.now())
-      const reply = await thread.call({ kind, path, text }, { timeoutMs: remainingMs })
+      const reply = await thread.channel.call({ kind, path, text }, { timeoutMs: remainingMs })
       if ('issues' in reply) throw new ConfigError(reply.issues)
       return reply.result as Result
     } catch (error) {
@@ -73,7 +101,7 @@ export function parseInWorker<Result extends object>(
       const message = `parsing needs more than ${limit}; ${ADVICE_BY_KIND[kind]}`
       throw new ConfigError([{ path, message }], { cause: error })
     } finally {
-      await thread.close()
+      releaseThread(thread)
     }
   })
   queue = result.catch(() => {})

@@ -5,7 +5,7 @@ import { UPLOAD_PARSERS } from '../../admin/uploads/parsers.ts'
 import { ConfigError } from '../../base/config/config-error.ts'
 import { ThreadChannel } from '../../base/platform/channel/thread-channel.ts'
 
-/** Worker thread of cts-auth that parses one uploaded file (admin/uploads/parse-worker.ts). */
+/** Worker thread of cts-auth that parses uploaded files (admin/uploads/parse-worker.ts). */
 const tasks = { ...UPLOAD_PARSERS, configuration: runConfigurationTask }
 new ThreadChannel<never, ParseCalls>(parentPort!).serve(async ({ kind, path, text }, reply) => {
   try {
