@@ -92,6 +92,17 @@ async function upgrade(name: string): Promise<void> {
   await install(name, BUNDLE_DIR).start()
 }
 
+/** The cluster is also in order before the new cts-auth restarts Redis and Sentinel with its settings. */
+async function upgradeAndSettle(name: string): Promise<void> {
+  await upgrade(name)
+  const show = `config ts show server ${cluster.getServer(name).address} json`
+  await until(`${name} has restarted Redis and Sentinel`, async () => {
+    const { report } = JSON.parse(await run(name, show))
+    return report.outdated === undefined
+  })
+  await waitUntilInOrder()
+}
+
 /** Runs the upgrade check as the packages do: from the standard input, beside the installed CLI. */
 function runUpgradeCheck(name: string) {
   const bin = join(cluster.folder, 'bin')
@@ -189,8 +200,7 @@ test('the upgrade check names the peers and an anonymous reader, and passes afte
 })
 
 test('with one upgraded replica, the cluster survives the loss of its master', async () => {
-  await upgrade('ts02')
-  await waitUntilInOrder()
+  await upgradeAndSettle('ts02')
   expect(await readSettings('ts02')).toEqual(settings)
   await expectToSurviveLossOf('ts01')
 })
@@ -223,8 +233,7 @@ test('the servers of the last release survive the loss of an upgraded master', a
 })
 
 test('with two upgraded servers, the third still takes part in a failover', async () => {
-  await upgrade('ts03')
-  await waitUntilInOrder()
+  await upgradeAndSettle('ts03')
   await makeMaster('ts03')
   await expectToSurviveLossOf('ts03')
   expect(await Promise.all(NAMES.map(readFormat))).toEqual(['1', '1', '1'])
