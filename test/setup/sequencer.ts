@@ -5,8 +5,15 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
  * them together leave no time for their tests, so lighter files that outlast each one come before the next.
  */
 const BUSY_FILES_AND_PARTNERS = [
-  ['lab/alerts', 'notifier/cluster'],
-  ['lab/console', 'notifier/validations', 'poller/vendor-trace', 'poller/profiles', 'agent/prober'],
+  ['lab/alerts', 'notifier/cluster', 'notifier/validations'],
+  [
+    'lab/console',
+    'poller/vendor-trace',
+    'poller/profiles',
+    'agent/prober',
+    'console/changes',
+    'redis-pitfalls/failover',
+  ],
   [
     'lab/fabric',
     'lab/ospf',
@@ -27,7 +34,6 @@ const BUSY_FILES_AND_PARTNERS = [
   ['lab/outages', 'backup/restore', 'redis-pitfalls/append-only', 'server/interrupted-network'],
   ['lab/demo', 'server/engine-upgrade', 'history/cluster', 'server/turning-off'],
   ['lab/demo-recorded', 'server/reconfiguration', 'server/logins', 'console/sso'],
-  ['install/npm', 'console/changes', 'redis-pitfalls/failover', 'backup/stored-releases'],
 ]
 
 /** The slowest files of each group of tiers start first: a run waits for the file that starts last. */
@@ -47,12 +53,14 @@ export const SLOWEST = [
   'peers/rogue-peer',
   'redis/engine',
   ...BUSY_FILES_AND_PARTNERS.flat(),
+  'install/npm',
   'console/console',
   'server/rolling-upgrade',
   'console/settings',
   'lab/bench',
   'console/actions',
   'query/sites',
+  'backup/stored-releases',
   'server/failover',
   'server/interruptions',
   'faults/run',
