@@ -38,10 +38,12 @@ const BUSY_FILES_AND_PARTNERS = [
 
 /** The slowest files of each group of tiers start first: a run waits for the file that starts last. */
 export const SLOWEST = [
+  'alerts/year',
   'network/oracle',
   'service/hostile-rows',
   'random/cases',
   'alerts/invariants',
+  'alerts/operators',
   'trace/history-oracle',
   'control/interruptions',
   'control/simulation',
