@@ -13,7 +13,7 @@ import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/m
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { LAST_RELEASE } from '../support/release.ts'
 import { until } from '../support/until.ts'
-import { enrollByToken, hardenLastRelease } from '../support/upgrade.ts'
+import { enrollByToken, hardenLastRelease, waitForStoreRestart } from '../support/upgrade.ts'
 
 // test/system/server/rolling-upgrade.test.ts kills the master at each stage of this upgrade.
 
@@ -60,11 +60,7 @@ function defineTests(): void {
     const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
     const output = await cluster.set.getMachine(name).install(packages)
     upgraded.push(name)
-    // The restart follows the installation by about a second, and the cluster is healthy in between.
-    await until(`${name} has restarted Redis and Sentinel with the new settings`, async () => {
-      const { report } = await query(name, `config ts show server ${cluster.set.getMachine(name).address}`)
-      return report.version === VERSION && report.outdated === undefined
-    })
+    await waitForStoreRestart(cluster.netqOn(name), cluster.set.getMachine(name).address)
     await cluster.waitUntilHealthy()
     for (const peer of SERVERS) {
       const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)

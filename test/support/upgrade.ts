@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect } from 'vitest'
+import { VERSION } from '../../src/base/version.ts'
 import { until } from './until.ts'
 
 /** Runs a `netq` command, given without that word. Rejects unless it succeeds. */
@@ -10,6 +11,17 @@ export async function enrollByToken(server: NetqRunner, node: NetqRunner): Promi
   const [token] = /^enrol_\S+/m.exec(await server('add enrollment-token upgrade'))!
   await node(`config add server 10.0.0.5 10.0.0.6 10.0.0.7 token ${token}`)
   await node('config restart agent')
+}
+
+/**
+ * Waits until an upgraded replica has restarted Redis and Sentinel with the new settings. The restart follows
+ * the upgrade by about a second, and the cluster is healthy in between.
+ */
+export function waitForStoreRestart(server: NetqRunner, address: string): Promise<void> {
+  return until(`${address} has restarted Redis and Sentinel with the new settings`, async () => {
+    const { report } = JSON.parse(await server(`config ts show server ${address} json`))
+    return report.version === VERSION && report.outdated === undefined
+  })
 }
 
 /** Hardens a cluster of the last release, and waits until all its servers have switched. */

@@ -19,7 +19,7 @@ import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { LAST_RELEASE } from '../../support/release.ts'
 import { until } from '../../support/until.ts'
-import { hardenLastRelease } from '../../support/upgrade.ts'
+import { hardenLastRelease, waitForStoreRestart } from '../../support/upgrade.ts'
 
 // Real servers and agents of the last release. test/machines/rolling-upgrade.test.ts upgrades its packages.
 
@@ -92,14 +92,9 @@ async function upgrade(name: string): Promise<void> {
   await install(name, BUNDLE_DIR).start()
 }
 
-/** The cluster is also in order before the new cts-auth restarts Redis and Sentinel with its settings. */
 async function upgradeAndSettle(name: string): Promise<void> {
   await upgrade(name)
-  const show = `config ts show server ${cluster.getServer(name).address} json`
-  await until(`${name} has restarted Redis and Sentinel`, async () => {
-    const { report } = JSON.parse(await run(name, show))
-    return report.outdated === undefined
-  })
+  await waitForStoreRestart((line) => run(name, line), cluster.getServer(name).address)
   await waitUntilInOrder()
 }
 
