@@ -1,4 +1,4 @@
-/** The test tiers: one directory under test/ and one Vitest project each (docs/development/testing.md). */
+/** The test tiers: one directory under test/ each (docs/development/testing.md). */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -17,6 +17,17 @@ export const TIERS = {
   cluster: ['redis', 'bundles'],
   system: ['system', 'clocks', 'bundles'],
   machines: ['system', 'machines', 'bundles', 'packages'],
+}
+
+/**
+ * Vitest's projects and their tiers. It replaces a worker whose next file is of another project, and the new
+ * one takes 2 s to load the modules. The cluster and system files alternate, so they share a project.
+ */
+export const PROJECTS = {
+  unit: ['unit'],
+  integration: ['integration'],
+  cluster: ['cluster', 'system'],
+  machines: ['machines'],
 }
 
 /**
@@ -49,8 +60,9 @@ export function planTests(args, defaults) {
   const prefixes = selected.filter(findTier).map((arg) => arg.slice(arg.lastIndexOf('test/')))
   for (const [file, own] of Object.entries(NEEDS_BY_FILE))
     if (prefixes.some((prefix) => file.startsWith(prefix))) needs.push(...own)
+  const projects = Object.entries(PROJECTS).filter(([, own]) => own.some((tier) => tiers.includes(tier)))
   return {
-    args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
+    args: [...projects.map(([name]) => `--project=${name}`), ...selected],
     needs: hasContainers ? [...needs, 'docker', 'fabric'] : needs,
   }
 }

@@ -13,7 +13,7 @@ test('npm test needs Redis and the bundles, and no browser, FRR or InfluxDB', ()
 
 test('a path selects its tier instead of the default tests', () => {
   expect(planTests(['./test/system/console', '-t', 'login'], DEFAULT_PATHS)).toEqual({
-    args: ['--project=system', './test/system/console', '-t', 'login'],
+    args: ['--project=cluster', './test/system/console', '-t', 'login'],
     needs: [...TIERS.system!, 'site'],
   })
 })
