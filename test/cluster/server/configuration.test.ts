@@ -8,32 +8,31 @@ import { SAMPLE_CONFIGURATION, SAMPLE_SECRETS } from '../../support/sample-confi
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
-let exported = ''
 
-async function startCluster(size: 1 | 3) {
-  cluster = new TestCluster(size)
+async function startServer() {
+  cluster = new TestCluster(1)
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
 }
-beforeAll(() => startCluster(3))
+beforeAll(startServer)
 afterAll(() => cluster.end())
 
-const netq = (on, line) => cluster.netq(on, ...line.split(' '))
+const netq = (line) => cluster.netq('ts01', ...line.split(' '))
 
 /** Puts each secret into a file next to the configuration. */
-function apply(on, text) {
+function apply(text) {
   const withFiles = text.replace(/\{env:(\w+)/g, (_, name) => {
     writeFileSync(join(cluster.folder, name), `${SAMPLE_SECRETS[name] ?? SAMPLE_SECRETS.HOOK}\n`)
     return `{file:${name}`
   })
   writeFileSync(join(cluster.folder, 'f.yml'), withFiles)
-  return netq(on, `apply ${join(cluster.folder, 'f.yml')}`)
+  return netq(`apply ${join(cluster.folder, 'f.yml')}`)
 }
 
 it('reads a file from standard input', () => {
   const run = (input) =>
     spawnSync(process.execPath, [cluster.program, 'apply', '-', 'dry-run'], {
-      env: { NETQ_ROOT: cluster.getServer('ts02').paths.root },
+      env: { NETQ_ROOT: cluster.getServer('ts01').paths.root },
       input,
       encoding: 'utf8',
     })
@@ -41,26 +40,27 @@ it('reads a file from standard input', () => {
   expect(run('label: {}').stderr).toContain('standard input, line 1: unknown key')
 })
 
-it('applies all of a file through a replica, or nothing', async () => {
-  const { out: before } = await netq('ts01', 'export')
-  const refused = await apply('ts02', SAMPLE_CONFIGURATION.replace('threshold: 90', 'threshold: ninety'))
+// settings-failover.test.ts applies a file through a replica, and exports after a failover.
+it('applies all of a file, or nothing', async () => {
+  const { out: before } = await netq('export')
+  const refused = await apply(SAMPLE_CONFIGURATION.replace('threshold: 90', 'threshold: ninety'))
   expect(refused.err).toMatch(
     /f\.yml, line 54: thresholds busy: `threshold` must be a number\nNothing was changed/,
   )
-  expect([refused.status, (await netq('ts01', 'export')).out]).toEqual([1, before])
-  expect((await apply('ts02', SAMPLE_CONFIGURATION)).out).toContain('Applied 20 changes.')
-  expect((await apply('ts03', SAMPLE_CONFIGURATION)).out).toMatch(
+  expect([refused.status, (await netq('export')).out]).toEqual([1, before])
+  expect((await apply(SAMPLE_CONFIGURATION)).out).toContain('Applied 20 changes.')
+  expect((await apply(SAMPLE_CONFIGURATION)).out).toMatch(
     /^Read the file \/\S+\/COMMUNITY for credentials lab\.\n(Read the file .*\n){6}Nothing to change\.\n$/,
   )
-  expect((await netq('ts01', 'show channels')).out).toMatch(/^hook +webhook /m)
-  expect((await netq('ts01', 'show thresholds')).out).toContain('busy')
-  expect((await netq('ts01', 'add labels leaf03 role=leaf')).status).toBe(0)
-  expect((await netq('ts01', 'add channel pagerduty duty api-integration-key sesame')).status).toBe(0)
-  expect((await netq('ts01', 'del channel duty')).out).toContain('Deleted channel duty.')
+  expect((await netq('show channels')).out).toMatch(/^hook +webhook /m)
+  expect((await netq('show thresholds')).out).toContain('busy')
+  expect((await netq('add labels leaf03 role=leaf')).status).toBe(0)
+  expect((await netq('add channel pagerduty duty api-integration-key sesame')).status).toBe(0)
+  expect((await netq('del channel duty')).out).toContain('Deleted channel duty.')
 })
 
 it('writes through REST only with the new scope, and audits it without secrets', async () => {
-  const addToken = async (words) => (await netq('ts01', `add api-token ${words}`)).out.trim()
+  const addToken = async (words) => (await netq(`add api-token ${words}`)).out.trim()
   const token = await addToken('ci scope configure')
   const reader = await addToken('r')
   const operator = await addToken('o scope change,silence')
@@ -86,7 +86,7 @@ it('writes through REST only with the new scope, and audits it without secrets',
   expect(fromServer.body).toContain('is not set, and no such secret is stored')
   const { body } = await send('GET', '')
   expect(JSON.parse((await send('POST', '?prune=true', body)).body).changes).toEqual([])
-  const readAudit = async () => (await netq('ts01', 'show audit')).out
+  const readAudit = async () => (await netq('show audit')).out
   await until('the audit log has it', async () => (await readAudit()).includes('do=delete what=credentials'))
   expect(await readAudit()).toMatch(/ ci .*netq apply .*name=flow-learning value=off/)
   await until('it names the objects', async () =>
@@ -99,37 +99,35 @@ it('writes through REST only with the new scope, and audits it without secrets',
   expect([nested.status, nested.body]).toEqual([400, expect.stringContaining('levels of nested')])
 
   expect((await send('PUT', '/limits/history-days', '1')).body).toContain('shortens the history')
-  expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +60 /m)
-  const { limits } = JSON.parse((await netq('ts01', 'show limits json')).out)
+  expect((await netq('show limits')).out).toMatch(/^audit-days +60 /m)
+  const { limits } = JSON.parse((await netq('show limits json')).out)
   expect(limits).toContainEqual(expect.objectContaining({ name: 'audit-days', amount: 60 }))
-  expect((await netq('ts02', 'set limit audit-days 7')).out).toContain('audit-days to 7')
-  expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +7 /m)
+  expect((await netq('set limit audit-days 7')).out).toContain('audit-days to 7')
+  expect((await netq('show limits')).out).toMatch(/^audit-days +7 /m)
 
   const device = 'devices: {x: {address: 127.0.0.1, port: 16103, credential: own}}'
   expect(
     (await send('POST', '', `credentials: {own: {type: snmp-v2c, community: a}}\n${device}`)).status,
   ).toBe(200)
-  expect((await netq('ts02', 'add credential own snmp-v2c community b')).out).toContain('accept device x')
-  expect((await netq('ts01', 'show devices')).out).toMatch(/^x +127\.0\.0\.1:16103 +snmp +held /m)
-  expect((await netq('ts01', 'accept device x')).status).toBe(0)
+  expect((await netq('add credential own snmp-v2c community b')).out).toContain('accept device x')
+  expect((await netq('show devices')).out).toMatch(/^x +127\.0\.0\.1:16103 +snmp +held /m)
+  expect((await netq('accept device x')).status).toBe(0)
 })
 
-it('exports the same after a failover, and from a new server to which the export was applied', async () => {
-  exported = (await netq('ts01', 'export')).out
-  await cluster.getServer('ts01').kill()
-  await until('ts02 has it', async () => (await netq('ts02', 'export')).out === exported)
+it('exports the same from a new server to which the export was applied', async () => {
+  const { out: exported } = await netq('export')
   await cluster.end()
-  await startCluster(1)
-  expect(await apply('ts01', exported)).toMatchObject({ status: 0, err: '' })
-  expect((await netq('ts01', 'export')).out).toBe(exported)
+  await startServer()
+  expect(await apply(exported)).toMatchObject({ status: 0, err: '' })
+  expect((await netq('export')).out).toBe(exported)
 })
 
 it('does not call a network healthy that nothing evaluates, nor a server that does not answer', async () => {
-  const { out, status } = await netq('ts01', 'status')
+  const { out, status } = await netq('status')
   expect(out).toMatch(/^Network status unknown\n.*\nTelemetry servers: in order\n/s)
   expect(status).toBe(2)
   await cluster.getServer('ts01').kill()
-  expect(JSON.parse((await netq('ts01', 'status json')).out)).toMatchObject({
+  expect(JSON.parse((await netq('status json')).out)).toMatchObject({
     network: { level: 'unknown' },
     servers: { state: 'not known' },
     exit: 2,

@@ -18,6 +18,10 @@ const INPUT_FILES = {
   'plan.dot': 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1"\n}\n',
   'profile.yml':
     'profiles:\n  acme:\n    match: [1.3.6.1.4.1.32473]\n    cpu: [{percent: 1.3.6.1.4.1.32473.3.1.0}]\n',
+  'credential.yml': `credentials: {lab: {type: snmp-v2c, community: '\${file:community}'}}\n`,
+  community: 'sesame\n',
+  'faulty.yml':
+    'labels: {leaf03: {role: leaf}}\nthresholds: {busy: {event: TCA_CPU_UTILIZATION_UPPER, threshold: ninety}}\n',
   'hosts.json': JSON.stringify({
     _meta: { hostvars: { leaf02: { site: 'ams' } } },
     all: { hosts: ['leaf02'] },
@@ -48,6 +52,7 @@ const CASES: Case[] = [
   ['devices', 'add credential campus snmp-v2c community sesame', 'show credentials', /^campus /m],
   ['devices', 'add device 127.0.0.1 credential campus name sw1 port 9 force', 'show devices', /^sw1 /m],
   ['devices', 'apply <folder>/profile.yml', 'export', /^profiles:\s+acme:/m],
+  ['devices', 'apply <folder>/credential.yml', 'show credentials', /^lab /m],
   ['notifier', 'add channel slack ops webhook http://127.0.0.1:9/', 'show channels', /^ops +slack /m],
   ['notifier', 'silence leaf09 for 1h', 'show silences', /hostname: leaf09/],
   ['api-tokens', 'add api-token dashboard', 'show api-token', /^dashboard /m],
@@ -105,6 +110,18 @@ test.for(CASES)('%s is written through a replica: %s', async ([, write, read, ex
   for (const name of ['ts01', 'ts02']) await expectShown(name, read, expected)
 })
 
+test('the other replica finds nothing to change in an applied file, and refuses all of a faulty one', async () => {
+  const { out: before } = await netq('ts01', 'export')
+  expect((await netq('ts03', 'apply <folder>/credential.yml')).out).toMatch(/\nNothing to change\.\n$/)
+  expect(await netq('ts03', 'apply <folder>/faulty.yml')).toMatchObject({
+    status: 1,
+    err: expect.stringContaining(
+      'line 2: thresholds busy: `threshold` must be a number\nNothing was changed',
+    ),
+  })
+  expect((await netq('ts01', 'export')).out).toBe(before)
+})
+
 // A directory can have several settings.
 test('the cases have written every hash of settings and every scalar setting', async () => {
   const master = await cluster.master()
@@ -118,15 +135,22 @@ test('the cases have written every hash of settings and every scalar setting', a
 
 describe('after a failover', () => {
   let survivors: string[]
+  let exported: string
   beforeAll(async () => {
     const master = await cluster.master()
     survivors = cluster.servers.filter((server) => server !== master).map(({ name }) => name)
+    exported = (await netq(master.name, 'export')).out
     await master.kill()
     await until('a replica is promoted', async () => survivors.includes((await cluster.findMaster())?.name))
   })
 
   test.for(CASES)('%s is kept: %s', async ([, , read, expected]) => {
     for (const name of survivors) await expectShown(name, read, expected)
+  })
+
+  test('the export is the same', async () => {
+    for (const name of survivors)
+      await expect.poll(async () => (await netq(name, 'export')).out).toBe(exported)
   })
 
   test('the new master takes a write', async () => {
