@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { listDirectory } from '../../../src/base/platform/files.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/cluster/pki/identity.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -29,6 +30,39 @@ const listQuarantined = (path: string) =>
   listDirectory(dirname(path))
     .map((name) => join(dirname(path), name))
     .filter((candidate) => candidate.startsWith(`${path}.damaged-`))
+
+const readMonitoredMaster = async (name: string) => {
+  const reply = await callAsAdmin(
+    cluster.getServer(name),
+    'sentinel',
+    'SENTINEL',
+    'GET-MASTER-ADDR-BY-NAME',
+    'netq',
+  )
+  return (reply as string[])[0]
+}
+
+test('a Sentinel whose file has a different master in the same epoch converges with the others', async () => {
+  const [a, b, c] = cluster.addresses as [string, string, string]
+  expect((await cluster.waitForAgreement(names)).master).toBe(a)
+  const { services, paths } = cluster.getServer('ts03')
+  await services.stop('cts-auth')
+  await services.stop('sentinel')
+  // Reproduce the result of two failovers in one epoch.
+  const config = readFileSync(paths.sentinelConfig, 'utf8')
+  const other = config
+    .replace(`sentinel monitor netq ${a} `, `sentinel monitor netq ${b} `)
+    .replace(`sentinel known-replica netq ${b} `, `sentinel known-replica netq ${a} `)
+  expect(other).not.toBe(config)
+  writeFileSync(paths.sentinelConfig, other)
+  await services.start('sentinel')
+  await until('it monitors the wrong master', async () => (await readMonitoredMaster('ts03')) === b)
+  await services.start('cts-auth')
+  const change = cluster.addServers('ts01', [a, c, b])
+  await until('it monitors the right master', async () => (await readMonitoredMaster('ts03')) === a)
+  expect(await change).toMatchObject({ status: 0 })
+  expect((await cluster.waitForAgreement(names)).master).toBe(a)
+})
 
 test('repairs and logs files that were replaced by directories, and keeps its certificate', async () => {
   const server = cluster.getServer('ts03')
