@@ -25,6 +25,8 @@ beforeAll(async () => {
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   await cluster.load(2)
+  // The tests need rows that do not change, to compare two queries.
+  await cluster.drain()
 })
 afterAll(() => cluster.end())
 
@@ -201,8 +203,6 @@ it('every query returns the same result over REST as from the CLI', async () => 
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
   await cluster.netq('ts01', 'change', 'begin', requiredArgs['change-report']!.words)
-  // Stop the load: at 80 changes a second, a busy machine never ran both queries on the same state.
-  await cluster.drain()
   const name = 'ts02'
   for (const [question, { line }] of getRestRoutes()) {
     const { query = '', words = '' } = (question === 'outages' ? fixedRange : requiredArgs[question]) ?? {}

@@ -1,36 +1,27 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { LabCluster } from '../../../../lab/cluster/cluster.ts'
 import { findPortsInUse } from '../../../../lab/cluster/preflight.ts'
-import { spawnCommand } from '../../../../lab/cluster/run-cli.ts'
+import { runNetqInProcess } from '../../../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { deriveSecrets } from '../../../../src/base/config/secrets.ts'
 import type { HealthResponse } from '../../../../src/cluster/health/probes.ts'
 import { HEALTH_PORT } from '../../../../src/protocol/cluster/local-api.ts'
-import { freshAddresses } from '../../../support/addresses.ts'
+import { TestCluster } from '../../../support/cluster.ts'
 import { type ParsedMetric, parseExposition } from '../../../support/server/health/exposition-parser.ts'
 import { until } from '../../../support/until.ts'
 
-const program = join(import.meta.dirname, '../../../../dist/netq.cjs')
 /** Far above the one-second response deadline, to allow for a busy machine. */
 const SLOW_MS = 30_000
-let directory: string
-let cluster: LabCluster
+let cluster: TestCluster
 /** Every response received in the test. */
 let responses: string[]
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'h-'))
-  cluster = new LabCluster(directory, freshAddresses(), program)
+  cluster = new TestCluster()
   responses = []
 })
-afterEach(async () => {
-  await cluster.stop()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterEach(() => cluster.end())
 
 async function request(
   server: LabServer,
@@ -66,9 +57,8 @@ function listSecrets({ paths }: LabServer): string[] {
 }
 
 /** Returns the exit status and output of `netq config ts check` on a server. */
-async function check(server: LabServer): Promise<[number | null, string]> {
-  const env = { ...process.env, NETQ_ROOT: server.paths.root }
-  const { status, out } = await spawnCommand([process.execPath, program, 'config', 'ts', 'check'], env).done
+async function check(server: LabServer): Promise<[number, string]> {
+  const { status, out } = await runNetqInProcess(['config', 'ts', 'check'], { NETQ_ROOT: server.paths.root })
   return [status, out]
 }
 
@@ -83,14 +73,8 @@ async function whileHung(server: LabServer, work: () => Promise<void>): Promise<
   }
 }
 
-async function formed(): Promise<void> {
-  await cluster.start()
-  await cluster.enableHa()
-  await until('all are ok', () => cluster.allOk(cluster.getServer('ts01')))
-}
-
 test('the endpoints track the roles through a failover, and reveal no secrets', async () => {
-  await formed()
+  await cluster.form()
   await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses)
   await cluster.netq(undefined, 'config', 'restart', 'agent')
   const [first, second, third] = cluster.servers as [LabServer, LabServer, LabServer]
