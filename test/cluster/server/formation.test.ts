@@ -1,52 +1,44 @@
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { until } from '../../support/until.ts'
 
+// Each test continues on the servers that the previous one left, unless it needs new ones.
 let cluster: TestCluster
-/** Creates a stopped cluster for each test. */
-function createClusterForEach(): void {
-  beforeEach(() => {
-    cluster = new TestCluster()
-  })
-  afterEach(() => cluster.end())
+async function startServers(): Promise<void> {
+  cluster = new TestCluster()
+  await cluster.start()
 }
+beforeAll(startServers)
+afterAll(() => cluster.end())
 
 const showServers = (name: string) => cluster.showServers(name)
 const addServers = (name: string, args?: readonly string[]) => cluster.addServers(name, args)
 
 describe('formation', () => {
-  createClusterForEach()
-
-  test.each([
-    ['ts03', 'ts01', 'ts02'],
-    ['ts02', 'ts03', 'ts01'],
-  ])('makes the first address the master when run on %s, %s and %s without waiting', async (...names) => {
-    await cluster.start()
-    const [a, b, c] = cluster.addresses
-    await Promise.all(names.map((name) => cluster.waitUntilResponsive(name)))
-    const first = await addServers(names[0]!)
-    expect(first.out).toContain('1 of 3 servers are configured.')
-    expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
-    const last = await addServers(names[2]!)
-    expect(last).toMatchObject({ status: 0, err: '' })
-    expect(last.out).toContain(`HA mode is on: ${a} is the master, ${b} and ${c} are its replicas.`)
-    for (const name of names) {
-      await until(`${name} shows the same`, async () => {
-        expect(await showServers(name)).toEqual([
-          `${a} master ${a} ok`,
-          `${b} replica ${a} ok`,
-          `${c} replica ${a} ok`,
-        ])
-        return true
-      })
+  test('rejects an invalid server list with a one-line error and changes nothing', async () => {
+    await until('ts01 is ok', async () => (await showServers('ts01'))[0]!.endsWith(' ok'))
+    const before = await showServers('ts01')
+    for (const [args, message] of [
+      [['ts01', '127.0.0.6', '127.0.0.7'], /ts01 is not an IP address\. You cannot use DNS names here/],
+      [['127.0.0.5', '127.0.0.5', '127.0.0.7'], /127\.0\.0\.5 is listed twice/],
+      [['127.0.0.5', '127.0.0.6'], /2 addresses were given, but a cluster needs exactly three/],
+      [['127.0.0.5', '127.0.0.6', '127.0.0.7', '127.0.0.8'], /4 addresses were given/],
+      [['127.0.0.5', '127.0.0.6', '127.0.0.7'], /None of .* is an address of this server/],
+    ] as const) {
+      const { status, err, out } = await addServers('ts01', args)
+      expect(out).toBe('')
+      expect(err).toMatch(message)
+      expect(err).toMatch(/Nothing was changed/)
+      expect(err.trim().split('\n')).toHaveLength(1)
+      expect(status).toBe(1)
+      expect(await showServers('ts01')).toEqual(before)
     }
   })
 
   test('completes once the operator corrects a wrong order and mismatched server lists', async () => {
-    await cluster.start()
     const [a, b, c] = cluster.addresses as [string, string, string]
     await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.waitUntilStandalone(name)))
     const netq = (name: string, line: string) => cluster.netq(name, ...line.split(' '))
@@ -75,36 +67,34 @@ describe('formation', () => {
     await expect.poll(async () => (await netq('ts02', 'show agents')).out).toContain('leaf01')
   })
 
-  test('rejects an invalid server list with a one-line error and changes nothing', async () => {
-    await cluster.start()
-    await until('ts01 is ok', async () => (await showServers('ts01'))[0]!.endsWith(' ok'))
-    const before = await showServers('ts01')
-    for (const [args, message] of [
-      [['ts01', '127.0.0.6', '127.0.0.7'], /ts01 is not an IP address\. You cannot use DNS names here/],
-      [['127.0.0.5', '127.0.0.5', '127.0.0.7'], /127\.0\.0\.5 is listed twice/],
-      [['127.0.0.5', '127.0.0.6'], /2 addresses were given, but a cluster needs exactly three/],
-      [['127.0.0.5', '127.0.0.6', '127.0.0.7', '127.0.0.8'], /4 addresses were given/],
-      [['127.0.0.5', '127.0.0.6', '127.0.0.7'], /None of .* is an address of this server/],
-    ] as const) {
-      const { status, err, out } = await addServers('ts01', args)
-      expect(out).toBe('')
-      expect(err).toMatch(message)
-      expect(err).toMatch(/Nothing was changed/)
-      expect(err.trim().split('\n')).toHaveLength(1)
-      expect(status).toBe(1)
-      expect(await showServers('ts01')).toEqual(before)
+  test.each([
+    ['ts03', 'ts01', 'ts02'],
+    ['ts02', 'ts03', 'ts01'],
+  ])('makes the first address the master when run on %s, %s and %s without waiting', async (...names) => {
+    await cluster.end()
+    await startServers()
+    const [a, b, c] = cluster.addresses
+    await Promise.all(names.map((name) => cluster.waitUntilResponsive(name)))
+    const first = await addServers(names[0]!)
+    expect(first.out).toContain('1 of 3 servers are configured.')
+    expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
+    const last = await addServers(names[2]!)
+    expect(last).toMatchObject({ status: 0, err: '' })
+    expect(last.out).toContain(`HA mode is on: ${a} is the master, ${b} and ${c} are its replicas.`)
+    for (const name of names) {
+      await until(`${name} shows the same`, async () => {
+        expect(await showServers(name)).toEqual([
+          `${a} master ${a} ok`,
+          `${b} replica ${a} ok`,
+          `${c} replica ${a} ok`,
+        ])
+        return true
+      })
     }
   })
 })
 
 describe('after a crash', () => {
-  // The tests share one cluster and run in order.
-  beforeAll(async () => {
-    cluster = new TestCluster()
-    await cluster.form()
-  })
-  afterAll(() => cluster.end())
-
   test('the old master rejoins as a replica on all three servers', async () => {
     const [a, b, c] = cluster.addresses
     const old = cluster.getServer('ts01')
