@@ -1,20 +1,10 @@
-import { afterEach, beforeEach } from 'vitest'
+import { beforeEach } from 'vitest'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { TestCluster } from './cluster.ts'
 import { useSharedFixture } from './shared-fixture.ts'
 
 /** The current test's cluster. */
 export let cluster: TestCluster
-
-/** Gives each test its own cluster under continuous load. */
-export function loadedClusterForEach(): void {
-  beforeEach(async () => {
-    cluster = new TestCluster()
-    await cluster.form()
-    await cluster.load()
-  })
-  afterEach(() => cluster.end())
-}
 
 /** Shares one cluster under continuous load. Each test inherits the state that the previous one left. */
 export function loadedClusterForAll(): void {

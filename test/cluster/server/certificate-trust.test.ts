@@ -3,6 +3,7 @@ import { createServer } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readSecrets } from '../../../src/base/config/secrets.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
 import { shortenFingerprint } from '../../../src/base/text/net/fingerprint.ts'
 import { parseErrorResponse } from '../../../src/base/text/parse/error-response.ts'
@@ -12,6 +13,7 @@ import { readResponseBody, sendRequest } from '../../../src/http/client/request.
 import { PEER_PORT } from '../../../src/protocol/cluster/peer.ts'
 import { encodeServerReport } from '../../../src/protocol/cluster/peer-report.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { tryLogins } from '../../support/cluster-key.ts'
 import { configuredServer } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
 
@@ -121,3 +123,43 @@ test('rejects invalid fingerprints and unknown servers, and accepts the pinned f
   await cluster.getServer('ts02').start()
   await until('all servers are healthy', () => cluster.allOk(cluster.getServer('ts01')))
 })
+
+test('a replica and then the master rejoin at their old addresses after losing their disks', async () => {
+  for (const name of ['ts03', 'ts01']) await loseDiskAndRejoin(name)
+})
+
+async function loseDiskAndRejoin(name: string): Promise<void> {
+  await cluster.load()
+  const lost = cluster.getServer(name)
+  await lost.kill()
+  const other = name === 'ts01' ? 'ts02' : 'ts01'
+  await until('the remaining servers have a master', async () =>
+    (await cluster.showServers(other)).some((l) => / master .* ok$/.test(l)),
+  )
+  const lostSecrets = readSecrets(lost.paths)!
+  rmSync(lost.paths.root, { recursive: true, force: true })
+  await lost.start()
+  // The peers reject its new certificate, so it prints the trust command to run on one of them.
+  let command = ''
+  await until('it prints the trust command', async () => {
+    const { status, out } = await cluster.addServers(name)
+    command = /netq (config ts trust server \S+ fingerprint \S+)$/m.exec(out)?.[1] ?? ''
+    return status === 1 && command !== ''
+  })
+  // The peer may still consider the server unreachable.
+  await until(`${other} prints the same command`, async () =>
+    (await cluster.addServers(other)).out.includes(`netq ${command}`),
+  )
+  const trusted = await cluster.netq(other, ...command.split(' '))
+  const third = cluster.servers.find((server) => server !== lost && server.name !== other)!
+  expect(trusted).toMatchObject({
+    status: 0,
+    out: `The new certificate of ${lost.address} is now trusted.\nIt is also trusted on ${third.address}.\n`,
+  })
+  await until('the key on the lost disk is revoked', async () => {
+    expect(await tryLogins(cluster.servers, lostSecrets)).toEqual(['rejected'])
+    return true
+  })
+  await cluster.waitUntilHealthy(name)
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
+}

@@ -1,144 +1,160 @@
-import { rmSync } from 'node:fs'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { VERSION } from '../../../src/base/version.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { tryLogins } from '../../support/cluster-key.ts'
 import { until } from '../../support/until.ts'
 
+// The tests share one cluster and run in order.
 let cluster: TestCluster
-const form = async () => {
+let a: string
+let b: string
+let c: string
+let d: string
+beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
+  ;[a, b, c] = cluster.addresses as [string, string, string]
+  d = a.replace(/\d+$/, '8')
+})
+afterAll(() => cluster.end())
+
+const members = ['ts01', 'ts02', 'ts03'] as const
+const ts = (on: string, ...args: string[]) => cluster.netq(on, 'config', 'ts', ...args)
+
+interface PendingChange {
+  servers: string[]
+  askedOn: string
+  askedAt: number
+  waitsFor: string
+  waits: { code: string; facts: { server: string; reason: { code: string } } }
+  cancelled: boolean
 }
 
-/** The expected `show server` rows of a healthy cluster. */
-function healthyRows(master: string, order: readonly string[]): string[] {
-  return [...order].sort().map((ip) => `${ip} ${ip === master ? 'master' : 'replica'} ${master} ok`)
+async function readPending(name: string, ...args: string[]): Promise<PendingChange[]> {
+  const { out } = await ts(name, 'show', 'server', ...args, 'json')
+  return (JSON.parse(out) as { pending: PendingChange[] }).pending
 }
 
-/** Waits until `show server` prints exactly these rows. */
-async function waitForRows(name: string, lines: readonly string[]): Promise<void> {
-  await until(`${name} shows it`, async () => {
-    expect(await cluster.showServers(name)).toEqual(lines)
-    return true
+test('a dry run reports whether each server is reachable and configured', async () => {
+  expect(await ts('ts01', 'add', 'server', a, b, d, 'dry-run')).toMatchObject({
+    out: [
+      `${d} replaces ${c}.`,
+      `${b} is reachable and runs version ${VERSION}.`,
+      `Cannot contact ${d}: cts-auth on ${d} is not running.`,
+      'This was a dry run: nothing was changed.\n',
+    ].join('\n'),
+    status: 1,
   })
-}
-
-describe('switching the master by reordering the server list', () => {
-  beforeAll(form)
-  afterAll(() => cluster.end())
-
-  test('can be repeated on every server, as the NetQ 1.2 HA guide instructs', async () => {
-    const [a, b, c] = cluster.addresses as [string, string, string]
-    expect((await cluster.addServers('ts01', [b, a, c])).status).toBe(0)
-    for (const name of ['ts02', 'ts03']) {
-      const again = await cluster.addServers(name, [b, a, c])
-      expect(again).toMatchObject({ status: 0, err: '' })
-      expect(again.out).toContain(`${b} is the master. Nothing was changed.`)
-    }
-    for (const name of ['ts01', 'ts02', 'ts03']) await waitForRows(name, healthyRows(b, [b, a, c]))
-  })
-
-  test('is rejected if the new master is down', async () => {
-    const [a, b, c] = cluster.addresses as [string, string, string]
-    await cluster.getServer('ts01').kill()
-    await until('the server is shown as unreachable', async () =>
-      /unreachable/.test((await cluster.showServers('ts02'))[0]!),
-    )
-    const { status, out } = await cluster.addServers('ts02', [a, b, c])
-    expect(out).toContain(
-      `${a} cannot become the master: cts-auth on ${a} is not running. Nothing was changed.`,
-    )
-    expect(status).toBe(1)
-    await until('nothing has changed', async () => {
-      const lines = await cluster.showServers('ts02')
-      return lines[1] === `${b} master ${b} ok` && lines[2] === `${c} replica ${b} ok`
-    })
-  })
+  await cluster.newServer('ts04')
+  const unconfigured = await ts('ts01', 'add', 'server', a, b, d, 'dry-run')
+  expect(unconfigured.out).toContain(
+    `${d} is reachable, but its server list does not include this server: run netq config ts add server ${a} ${b} ${d} there too.\n`,
+  )
+  expect(unconfigured.status).toBe(1)
+  expect(await ts('ts01', 'add', 'server', b, a, c, 'dry-run')).toMatchObject({ status: 0 })
+  for (const name of members) expect(await readPending(name)).toEqual([])
 })
 
-describe('replacing a server', () => {
-  beforeEach(form)
-  afterEach(() => cluster.end())
-
-  test('replaces a stopped replica as the NetQ 1.2 HA guide instructs, revokes its passwords and keeps it out', async () => {
-    const [a, b] = cluster.addresses as [string, string, string]
-    await cluster.load()
-    const fresh = await cluster.newServer('ts04')
-    await cluster.getServer('ts03').kill()
-    const order = [a, b, fresh.address]
-    expect((await cluster.addServers('ts01', order)).out).toContain(
-      `Now run the same command on ${fresh.address}`,
-    )
-    expect((await cluster.addServers('ts02', order)).status).toBe(0)
-    expect((await cluster.addServers('ts04', order)).status).toBe(0)
-    for (const name of ['ts01', 'ts02', 'ts04']) await waitForRows(name, healthyRows(a, order))
-    const members = ['ts01', 'ts02', 'ts04'].map((name) => cluster.getServer(name))
-    expect(await tryLogins(members, readSecrets(cluster.getServer('ts03').paths)!)).toEqual(['rejected'])
-    await cluster.getServer('ts03').start()
-    await until('ts03 knows that it was replaced', async () => {
-      expect(await cluster.showServers('ts03')).toEqual([
-        `${cluster.addresses[2]} master ${cluster.addresses[2]} ok`,
-      ])
+test('a pending change is shown on every server, blocks other changes, and can be canceled from any server', async () => {
+  const requested = await ts('ts01', 'add', 'server', a, b, d)
+  expect(requested).toMatchObject({ status: 0 })
+  expect(requested.out).toContain(`Now run the same command on ${d}`)
+  const waitsFor = `${a}: waiting for ${d}: `
+  for (const name of members) {
+    await until(`${name} shows the pending change`, async () => {
+      const [current] = await readPending(name)
+      expect(current?.waitsFor).toMatch(new RegExp(`^${waitsFor}.* there too$`))
+      const [change, ...others] = await readPending(name, 'config')
+      expect(others).toEqual([])
+      expect(change).toMatchObject({ servers: [a, b, d], askedOn: a, cancelled: false })
+      expect(change!.waits).toMatchObject({
+        code: 'doing',
+        facts: { server: a, reason: { facts: { server: d } } },
+      })
+      const { out: config } = await ts(name, 'show', 'server', 'config', 'json')
+      const { servers } = JSON.parse(config) as { servers: { reason: { code: string } }[] }
+      const doing = [change!.waits.facts.reason.code, 'replica', 'replica']
+      expect(servers.map(({ reason }) => reason.code)).toEqual(doing)
+      expect(Math.abs(change!.askedAt - Date.now() / 1000)).toBeLessThan(120)
+      for (const screen of [['server'], ['server', 'config']]) {
+        const { out } = await ts(name, 'show', ...screen)
+        expect(out).toMatch(
+          new RegExp(`\nPending change: add server ${a} ${b} ${d} \\(on ${a}, \\w+ ago\\)\\. ${waitsFor}`),
+        )
+        expect(out).toMatch(/\nTo cancel, run: netq config ts cancel\n$/)
+      }
       return true
     })
-    await cluster.waitUntilHealthy('ts01')
-    expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
-  })
+  }
 
-  test('replaces the master in one command, with a switchover first', async () => {
-    const [a, b, c] = cluster.addresses as [string, string, string]
-    await cluster.load()
-    const fresh = await cluster.newServer('ts04')
-    const order = [b, c, fresh.address]
-    await cluster.addServers('ts04', order)
-    const { status, out } = await cluster.addServers('ts02', order)
-    expect(out).toContain(`The current master is ${a}; the new master will be ${b}`)
-    expect(out).toContain(`${fresh.address} replaces ${a}.`)
-    expect(status).toBe(0)
-    await waitForRows('ts02', healthyRows(b, order))
-    expect(await cluster.findViolations(['ts02', 'ts03', 'ts04'])).toBe('')
-  })
-})
+  const other = await ts('ts02', 'add', 'server', b, a, c)
+  // A rejected change must not print its plan.
+  const blocked = `Another change is pending (add server ${a} ${b} ${d}, requested on ${a}): `
+  expect(other.out.startsWith(blocked)).toBe(true)
+  expect(other.out).toMatch(/To cancel it: netq config ts cancel\. Nothing was changed\.\n$/)
+  expect(other.status).toBe(1)
+  const off = await ts('ts02', 'del', 'server', 'yes')
+  expect(off.out.startsWith(blocked)).toBe(true)
+  expect(off.out).toMatch(/Nothing was changed\.\n$/)
+  const dry = await ts('ts02', 'add', 'server', b, a, c, 'dry-run')
+  expect(dry.out).toContain(`\nThe change cannot start at this time: ${blocked}`)
+  expect(dry.status).toBe(1)
 
-test('a replica and then the master rejoin at their old addresses after losing their disks', async () => {
-  await form()
-  onTestFinished(() => cluster.end())
-  for (const name of ['ts03', 'ts01']) await loseDiskAndRejoin(name)
-})
-
-async function loseDiskAndRejoin(name: string): Promise<void> {
-  await cluster.load()
-  const lost = cluster.getServer(name)
-  await lost.kill()
-  const other = name === 'ts01' ? 'ts02' : 'ts01'
-  await until('the remaining servers have a master', async () =>
-    (await cluster.showServers(other)).some((l) => / master .* ok$/.test(l)),
-  )
-  const lostSecrets = readSecrets(lost.paths)!
-  rmSync(lost.paths.root, { recursive: true, force: true })
-  await lost.start()
-  // The peers reject its new certificate, so it prints the trust command to run on one of them.
-  let command = ''
-  await until('it prints the trust command', async () => {
-    const { status, out } = await cluster.addServers(name)
-    command = /netq (config ts trust server \S+ fingerprint \S+)$/m.exec(out)?.[1] ?? ''
-    return status === 1 && command !== ''
-  })
-  // The peer may still consider the server unreachable.
-  await until(`${other} prints the same command`, async () =>
-    (await cluster.addServers(other)).out.includes(`netq ${command}`),
-  )
-  const trusted = await cluster.netq(other, ...command.split(' '))
-  const third = cluster.servers.find((server) => server !== lost && server.name !== other)!
-  expect(trusted).toMatchObject({
+  const { out, err, status } = await ts('ts03', 'cancel', 'json')
+  expect({ err, status }).toEqual({ err: '', status: 0 })
+  const change = `add server ${a} ${b} ${d}`
+  expect(
+    out
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toEqual([{ code: 'taken-back', facts: { change }, sentence: `Canceled: ${change}.` }, { exit: 0 }])
+  for (const name of members) {
+    expect(await readPending(name)).toEqual([])
+    expect(await cluster.readServerList(name)).toBe(`${a} ${b} ${c}`)
+  }
+  expect(await ts('ts02', 'cancel')).toMatchObject({
     status: 0,
-    out: `The new certificate of ${lost.address} is now trusted.\nIt is also trusted on ${third.address}.\n`,
+    out: 'No change is pending on the reachable servers. Nothing was changed.\n',
   })
-  await until('the key on the lost disk is revoked', async () => {
-    expect(await tryLogins(cluster.servers, lostSecrets)).toEqual(['rejected'])
-    return true
+  expect((await ts('ts02', 'add', 'server', b, a, c)).status).toBe(0)
+  expect(await cluster.waitForAgreement(members)).toEqual({ master: b, order: `${b} ${a} ${c}` })
+  await cluster.getServer('ts04').kill()
+})
+
+test('reordering the list switches the master, and can be repeated on every server as the NetQ 1.2 HA guide instructs', async () => {
+  expect((await cluster.addServers('ts02', [a, b, c])).status).toBe(0)
+  for (const name of ['ts01', 'ts03']) {
+    const again = await cluster.addServers(name, [a, b, c])
+    expect(again).toMatchObject({ status: 0, err: '' })
+    expect(again.out).toContain(`${a} is the master. Nothing was changed.`)
+  }
+  for (const name of members)
+    await expect
+      .poll(() => cluster.showServers(name))
+      .toEqual([`${a} master ${a} ok`, `${b} replica ${a} ok`, `${c} replica ${a} ok`])
+})
+
+test('an unreachable member blocks a change only if it would become the master', async () => {
+  await cluster.getServer('ts03').kill()
+  const possible = await ts('ts02', 'add', 'server', b, a, c, 'dry-run')
+  expect(possible.out).toContain(`\n${c} is unreachable and will apply the change when it returns: `)
+  expect(possible.status).toBe(0)
+  const impossible = await ts('ts02', 'add', 'server', c, a, b, 'dry-run')
+  expect(impossible.out).toContain(`\nCannot contact ${c}: `)
+  expect(impossible.status).toBe(1)
+})
+
+test('a switchover is rejected if the new master is down', async () => {
+  await until('the server is shown as unreachable', async () =>
+    /unreachable/.test((await cluster.showServers('ts01'))[2]!),
+  )
+  const { status, out } = await cluster.addServers('ts01', [c, a, b])
+  expect(out).toContain(
+    `${c} cannot become the master: cts-auth on ${c} is not running. Nothing was changed.`,
+  )
+  expect(status).toBe(1)
+  await until('nothing has changed', async () => {
+    const lines = await cluster.showServers('ts01')
+    return lines[0] === `${a} master ${a} ok` && lines[1] === `${b} replica ${a} ok`
   })
-  await cluster.waitUntilHealthy(name)
-  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
-}
+})

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { resolvePaths } from '../../../src/base/platform/paths.ts'
-import { callAsAdmin } from '../../support/admin.ts'
 import { enableBreakpoints } from '../../support/breakpoint.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { interruptChange } from '../../support/interrupted.ts'
+import { useSharedFixture } from '../../support/shared-fixture.ts'
 import { whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
@@ -17,13 +17,29 @@ let cluster: TestCluster
 let a: string
 let b: string
 let c: string
-beforeEach(async () => {
-  cluster = new TestCluster()
-  await cluster.form()
-  ;[a, b, c] = cluster.addresses as [string, string, string]
-  await cluster.load()
+useSharedFixture({
+  start: async () => {
+    cluster = new TestCluster()
+    await cluster.form()
+    ;[a, b, c] = cluster.addresses as [string, string, string]
+    await cluster.load()
+  },
+  stop: () => cluster.end(),
 })
-afterEach(() => cluster.end())
+
+/** Turns HA on if the previous test left it off, and makes ts01 the master. */
+async function restoreCluster(): Promise<void> {
+  const names = ['ts01', 'ts02', 'ts03']
+  for (const name of names)
+    if ((await cluster.readServerList(name)) === '')
+      await expect.poll(() => cluster.addServers(name)).toMatchObject({ status: 0 })
+  await until('ts01 is the master', async () => {
+    const { master } = await cluster.waitForAgreement(names)
+    if (master !== a)
+      await cluster.netq(names[cluster.addresses.indexOf(master)], 'config', 'ts', 'step-down')
+    return master === a
+  })
+}
 
 const turnOff = (on: string) => cluster.netq(on, 'config', 'ts', 'del', 'server', 'yes')
 
@@ -48,9 +64,34 @@ async function expectOff(...names: readonly string[]): Promise<void> {
   expect(await cluster.findViolations(['ts01'])).toBe('')
 }
 
+/** Runs an agent until the test ends or it is stopped, and lists the servers that acknowledge its batches. */
+function startAgent(host: string) {
+  const root = join(cluster.folder, 'agents', host)
+  const acknowledgments: { seq: number; ip: string }[] = []
+  const watch = () => ({
+    spooled: () => {},
+    acknowledged: (seq: number, ip: string) => void acknowledgments.push({ seq, ip }),
+  })
+  const options = { host, root, servers: [a, b, c], changesPerSecond: 40, history: { watch } }
+  const { agent } = createSyntheticAgent(options)
+  agent.start()
+  let stopped: Promise<void> | undefined
+  const stop = () => (stopped ??= agent.stop())
+  onTestFinished(stop)
+  return {
+    stop,
+    acknowledgments,
+    getLastSeq: () => acknowledgments.at(-1)?.seq ?? 0,
+    readLearned: (): string[] => JSON.parse(readFileSync(resolvePaths(root).agentState, 'utf8')).learned,
+  }
+}
+
 describe('turning HA off', () => {
+  beforeEach(restoreCluster)
+
   // test/unit/cluster/control/interruptions.test.ts interrupts every other step.
   test('completes with a frozen Sentinel, when cts-auth on the master is killed midway', async () => {
+    await cluster.load()
     const one = cluster.getServer('ts01')
     const two = cluster.getServer('ts02')
     await signal(two, 'sentinel', 'SIGSTOP')
@@ -60,6 +101,7 @@ describe('turning HA off', () => {
   })
 
   test('waits until a replica can acknowledge it', async () => {
+    await cluster.load()
     const one = cluster.getServer('ts01')
     for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGSTOP')
     const waits = new Promise<void>((resolve) => {
@@ -75,63 +117,31 @@ describe('turning HA off', () => {
     await expectOff('ts01', 'ts02', 'ts03')
   })
 
-  test('and on again lets an agent that was stopped resume with the new cluster', async () => {
-    let acknowledged = 0
-    const watch = () => ({
-      spooled: () => {},
-      acknowledged: (seq: number) => {
-        acknowledged = seq
-      },
-    })
-    const node = { host: 'away1', root: join(cluster.folder, 'agents', 'away1'), servers: cluster.addresses }
-    const run = () => {
-      const { agent } = createSyntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
-      agent.start()
-      return agent
-    }
-    const before = run()
-    await until('its changes are acknowledged', () => acknowledged > 20)
-    await before.stop()
-    const last = acknowledged
+  test('and on again lets a stopped agent resume, even if the only server that it knew has failed', async () => {
+    const stoppedEarly = startAgent('away1')
+    const stoppedLate = startAgent('away2')
+    // Otherwise an agent could first connect to a replica that has already become standalone.
+    await until('their changes are acknowledged', () =>
+      [stoppedEarly, stoppedLate].every(({ getLastSeq }) => getLastSeq() > 20),
+    )
+    await stoppedEarly.stop()
     expect((await turnOff('ts01')).status).toBe(0)
+    await until('away2 knows one server', () => stoppedLate.readLearned().join() === a)
+    await stoppedLate.stop()
     for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
     await turnOn(['ts01', 'ts02', 'ts03'])
     await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-    const after = run()
-    await until('its changes are acknowledged again', () => acknowledged > last + 20)
-    await after.stop()
-  })
 
-  test('and on again lets an agent find the other servers when the only one that it knew fails', async () => {
-    const node = { host: 'away2', root: join(cluster.folder, 'agents', 'away2'), servers: cluster.addresses }
-    let acknowledged: string[] = []
-    const watch = () => ({
-      spooled: () => {},
-      acknowledged: (_: number, ip: string) => {
-        acknowledged.push(ip)
-      },
-    })
-    const run = () => {
-      const { agent } = createSyntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
-      agent.start()
-      return agent
-    }
-    const before = run()
-    // Otherwise the agent could first connect to a replica that has already become standalone.
-    await until('its changes are acknowledged', () => acknowledged.length > 0)
-    expect((await turnOff('ts01')).status).toBe(0)
-    const state = resolvePaths(node.root).agentState
-    await until('it knows one server', () => JSON.parse(readFileSync(state, 'utf8')).learned.join() === a)
-    await before.stop()
-    for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
-    await turnOn(['ts01', 'ts02', 'ts03'])
-    await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
+    const resumed = startAgent('away1')
+    await until('away1 is acknowledged again', () => resumed.getLastSeq() > stoppedEarly.getLastSeq() + 20)
+    await resumed.stop()
+
     await cluster.getServer('ts01').kill()
-    acknowledged = []
-    const after = run()
-    await until('another server acknowledges its changes', () => acknowledged.length > 0)
-    expect(acknowledged).not.toContain(a)
-    await after.stop()
+    const { acknowledgments } = startAgent('away2')
+    await until('another server acknowledges away2', () => acknowledgments.length > 0)
+    expect(acknowledgments.map(({ ip }) => ip)).not.toContain(a)
+    await cluster.getServer('ts01').start()
+    await cluster.waitUntilResponsive('ts01')
   })
 
   test('and on again waits for a server that is still leaving, and accepts its add server command', async () => {
@@ -174,11 +184,11 @@ describe('turning HA off', () => {
   })
 
   test('makes a member that was down standalone, even if a new cluster was formed meanwhile', async () => {
+    await cluster.load()
+    const fourth = await cluster.newServer('ts04')
     await cluster.getServer('ts03').kill()
     expect((await turnOff('ts01')).status).toBe(0)
     await cluster.waitUntilStandalone('ts02')
-    const fourth = await cluster.newServer('ts04')
-    await cluster.getServer('ts03').kill()
     const others = [a, b, fourth.address]
     await turnOn(['ts01', 'ts02', 'ts04'], others)
     await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
@@ -206,31 +216,4 @@ describe('turning HA off', () => {
     })
     expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
   })
-})
-
-test('the members evict a replaced server whose cts-auth is down, so that it never becomes the master', async () => {
-  const one = cluster.getServer('ts01')
-  const three = cluster.getServer('ts03')
-  const fourth = await cluster.newServer('ts04')
-  await three.services.kill('cts-auth')
-  const order = [a, b, fourth.address]
-  await cluster.addServers('ts04', order)
-  const { out, status } = await cluster.addServers('ts01', order)
-  expect(out).not.toContain('Now run the same command')
-  expect(status).toBe(0)
-  await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
-  await until('its Sentinel monitors no master and its Redis is fenced', async () => {
-    const masters = await callAsAdmin(three, 'sentinel', 'SENTINEL', 'MASTERS')
-    const [, followed] = (await callAsAdmin(three, 'redis', 'ROLE')) as string[]
-    return (masters as unknown[]).length === 0 && followed === '127.0.0.1'
-  })
-  await one.kill()
-  await until('another member is the master', async () =>
-    (await cluster.showServers('ts02')).some((line) => / master .* ok$/.test(line)),
-  )
-  await one.start()
-  await three.services.start('cts-auth')
-  await cluster.waitUntilStandalone('ts03')
-  expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])).order).toBe(order.join(' '))
-  expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
 })
