@@ -290,7 +290,13 @@ function isDerived(condition: AlertCondition): boolean {
   return kind === 'node-down' || gap !== undefined
 }
 
+/** By tracked condition, the last report that equaled it. A source repeats that object in every step. */
+const equalReports = new WeakMap<AlertCondition, AlertCondition>()
+
 /** A source may build a new object, with a new `since`, for a condition that has not changed. */
-function isSameCondition(a: AlertCondition, b: AlertCondition): boolean {
-  return a === b || isDeepStrictEqual(a.forMs ? a : { ...a, since: b.since }, b)
+function isSameCondition(report: AlertCondition, tracked: AlertCondition): boolean {
+  if (report === tracked || report === equalReports.get(tracked)) return true
+  const isSame = isDeepStrictEqual(report.forMs ? report : { ...report, since: tracked.since }, tracked)
+  if (isSame) equalReports.set(tracked, report)
+  return isSame
 }

@@ -3,6 +3,7 @@ import { isPointToPointSubnet, parsePrefix } from '../base/text/net/ip.ts'
 import { identifyRoute, isInternet, isMeasuredLoss, type TrafficLoss } from '../protocol/alerts/diagnosis.ts'
 import { SEVERITIES, type Severity } from '../protocol/alerts/notifications.ts'
 import { selectVictims } from '../protocol/alerts/victims.ts'
+import { memoizeByMembers } from './member-cache.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 
@@ -44,8 +45,10 @@ export function findPagedLoss(member: TrackedCondition, graph: NetworkGraph): Tr
   return getKind(member) === 'link-flaps' ? graph.findHostLoss(member.condition) : findUserLoss(member, graph)
 }
 
-/** @param members at least one */
-export function measureExtent(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
+/** Takes at least one member. */
+export const measureExtent = memoizeByMembers(assessImpact)
+
+function assessImpact(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
   const conditionSeverity = SEVERITIES.findLast((level) =>
     members.some(({ condition }) => condition.severity === level),
   )!

@@ -2,6 +2,7 @@ import { shortenAtClause } from '../base/text/format/clauses.ts'
 import type { StoredAlert, StoredCondition } from '../protocol/alerts/alert.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
+import { memoizeByMembers } from './member-cache.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { compareConditions, describeFault } from './titles.ts'
 import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
@@ -17,7 +18,9 @@ const compareMembers = (a: TrackedCondition, b: TrackedCondition): number =>
 /**
  * Lists the conditions of an alert. One per failed object is a row for people, and the others are details.
  */
-export function listConditions(
+export const listConditions = memoizeByMembers(buildListing)
+
+function buildListing(
   members: readonly TrackedCondition[],
   graph: NetworkGraph,
 ): Pick<StoredAlert, 'conditions' | 'omitted'> {

@@ -3,6 +3,7 @@
 import type { StoredAlert } from '../protocol/alerts/alert.ts'
 import type { LostTraffic } from '../protocol/alerts/alert-losses.ts'
 import { isMeasuredLoss, limitFlowNames, type TrafficLoss } from '../protocol/alerts/diagnosis.ts'
+import { memoizeByMembers } from './member-cache.ts'
 import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 /** One host that is cut off has lost every other node, and each open console polls all alerts. */
@@ -19,7 +20,9 @@ export interface ExactLoss extends LostTraffic {
   readonly to: readonly string[]
 }
 
-export function listLostTraffic(members: readonly TrackedCondition[]): Pick<StoredAlert, 'losses' | 'flows'> {
+export const listLostTraffic = memoizeByMembers(sumUpLosses)
+
+function sumUpLosses(members: readonly TrackedCondition[]): Pick<StoredAlert, 'losses' | 'flows'> {
   const open = members.filter(isOpen)
   const losses = condenseLosses(open.flatMap(listExactLosses))
   const flows = limitFlowNames(open.flatMap(({ condition }) => getDiagnosis(condition).flows ?? []))

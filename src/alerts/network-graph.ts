@@ -26,6 +26,7 @@ export class NetworkGraph {
   private readonly hostPorts: ReadonlySet<string>
   private readonly quietPorts: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
+  private readonly located = new WeakMap<AlertCondition, AlertCondition>()
   private readonly dependents = new Map<string, ReadonlySet<string>>()
 
   constructor(wiring: Wiring) {
@@ -117,8 +118,13 @@ export class NetworkGraph {
     return { from: others, to: [host], victims: [host] }
   }
 
-  /** Adds the far end of a condition's port, if its source did not know it. */
+  /** Adds the far end of a condition's port, if its source did not know it. The result keeps its identity. */
   locate(condition: AlertCondition): AlertCondition {
+    if (!this.located.has(condition)) this.located.set(condition, this.withFarEnd(condition))
+    return this.located.get(condition)!
+  }
+
+  private withFarEnd(condition: AlertCondition): AlertCondition {
     const diagnosis = getDiagnosis(condition)
     if (condition.scope === 'local' || diagnosis.peerInterface !== undefined) return condition
     const end = this.ports.get(condition.hostname)?.get(condition.interface ?? '')

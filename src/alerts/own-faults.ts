@@ -4,6 +4,7 @@ import type { ProbableCause } from '../protocol/alerts/alert.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
 import type { FaultKind } from '../protocol/alerts/diagnosis.ts'
 import { splitIntoFaults } from './grouping.ts'
+import { memoizeByMembers } from './member-cache.ts'
 import { listObjects } from './relations.ts'
 import { compareConditions } from './titles.ts'
 import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
@@ -19,7 +20,9 @@ const AMBIGUOUS_KINDS: readonly FaultKind[] = [
 ]
 
 /** Returns the views of each of the alert's own faults that goes on, or else of those that have ended. */
-export function listOwnFaults(members: readonly TrackedCondition[]): AlertCondition[][] {
+export const listOwnFaults = memoizeByMembers(findOwnFaults)
+
+function findOwnFaults(members: readonly TrackedCondition[]): readonly (readonly AlertCondition[])[] {
   const own = members.filter(({ isOriginal }) => isOriginal)
   const faults = splitIntoFaults(
     (own.length > 0 ? own : members).toSorted((a, b) => compareConditions(a.condition, b.condition)),

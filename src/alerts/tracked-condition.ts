@@ -38,8 +38,14 @@ export interface TrackedCondition {
   readonly acceptedBy?: string
 }
 
+/** Cached, because every step looks each condition up several times, and a new text is hashed anew. */
+const idsByCondition = new WeakMap<AlertCondition, string>()
+
 /** Identifies a condition across all sources. */
-export const formatConditionId = ({ source, key }: AlertCondition): string => `${source} ${key}`
+export function formatConditionId(condition: AlertCondition): string {
+  if (!idsByCondition.has(condition)) idsByCondition.set(condition, `${condition.source} ${condition.key}`)
+  return idsByCondition.get(condition)!
+}
 
 export const isOpen = ({ clearedAt }: TrackedCondition): boolean => clearedAt === undefined
 
