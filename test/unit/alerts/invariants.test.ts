@@ -39,6 +39,8 @@ const format = ({ kind, node, other = '' }) => `${kind} ${node} ${other}`
 class Trial {
   pipeline = new AlertPipeline(Object.assign(new FakeFabric([]).toNetwork(), { baseline }))
   fabric = new FakeFabric([])
+  /** The pairs that the faults cut, from a living node. */
+  lostPairs = []
   history = []
   /** When each claim that must not stay true for 10 s became true. */
   violatedAt = new Map()
@@ -54,6 +56,7 @@ class Trial {
     this.history.push(action)
     this.fabric = new FakeFabric(faults)
     const dead = NODES.filter((node) => this.fabric.has('dead', node))
+    this.lostPairs = PAIRS.filter(([from, to]) => !this.fabric.reaches(from, to) && !dead.includes(from))
     // The kernel reports a link immediately, and routing follows.
     this.pipeline.report(this.fabric.toNetwork(), dead, (table) =>
       table === 'link' ? 0 : this.random.between(0, 2000),
@@ -94,13 +97,11 @@ class Trial {
     const { now, tracker } = this.pipeline
     const { alerts, conditions } = tracker.getState()
     const members = [...conditions.values()]
-      .map((member) => ({
-        ...member,
-        ...member.condition,
-        ...member.condition.diagnosis,
-        alert: alerts.get(member.alertId),
-      }))
-      .filter(({ clearedAt, alert }) => clearedAt === undefined && alert?.notification)
+      .filter(({ clearedAt, alertId }) => clearedAt === undefined && alerts.get(alertId)?.notification)
+      .map(({ alertId, isOriginal, condition: { hostname, peer, diagnosis = {} } }) => {
+        const { kind, loss, object } = diagnosis
+        return { alertId, isOriginal, hostname, peer, kind, loss, object, alert: alerts.get(alertId) }
+      })
     const claims = [...this.listHiddenPaths(members), ...this.listUnnamedFaults(members)]
     this.violatedAt = new Map(claims.map((claim) => [claim, this.violatedAt.get(claim) ?? now]))
     for (const [claim, since] of this.violatedAt) if (now - since >= DEADLINE_MS - 1000) this.fail(claim)
@@ -126,8 +127,7 @@ class Trial {
       listOwners(fault).some((node) => silenced.has(node)) ||
       (fault.kind === 'dead' && listPeers(fault.node).every((peer) => silenced.has(peer)))
     const planned = new FakeFabric(fabric.faults.filter(isCovered))
-    return PAIRS.flatMap(([from, to]) => {
-      if (fabric.reaches(from, to) || fabric.has('dead', from)) return []
+    return this.lostPairs.flatMap(([from, to]) => {
       const isExcused = silenced.has(from) || silenced.has(to) || !planned.reaches(from, to)
       const holds = ({ loss, hostname, peer }) =>
         (loss?.from.includes(from) && loss.to.includes(to)) ||

@@ -70,6 +70,7 @@ class Simulation {
   context = {}
   settings = DEFAULT_SETTINGS
   writes = 0
+  graph = new NetworkGraph(NO_WIRING)
   tracker = new AlertTracker({ nextId: 1, alerts: new Map(), conditions: new Map() }, START)
 
   raise(...conditions) {
@@ -111,7 +112,7 @@ class Simulation {
         findCause: () => undefined,
         isSearching: () => false,
         acceptances: [],
-        graph: new NetworkGraph(NO_WIRING),
+        graph: this.graph,
         ...this.context,
       })
       for (const [id, alert] of this.tracker.getState().alerts) {
