@@ -72,8 +72,16 @@ function formatRestoreItem({ key, rule, scalar, part, baselinePrefix }: RestoreI
 
 const LUA_TEMPLATE = LUA_MODULES.join('\n')
 
+/** Cached, because every check of a master compares its library with this text. */
+let lastBuilt: { readonly prefix: string; readonly source: string } | undefined
+
 /** Builds the source of the Redis function library for a cluster's key prefix. */
 export function buildLuaLibrary(prefix: string): string {
+  if (lastBuilt?.prefix !== prefix) lastBuilt = { prefix, source: fillTemplate(prefix) }
+  return lastBuilt.source
+}
+
+function fillTemplate(prefix: string): string {
   const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
   const tableNames = tables.map(({ name }) => `'${name}'`)
   const documentLimits = Object.entries(MAX_DOCUMENT_BYTES).map(([kind, bytes]) => `${kind} = ${bytes}`)
