@@ -30,7 +30,8 @@ const MAX_TEXT_BYTES = 2 ** 29 - 24
 const MAX_NUMBER_BYTES_PER_ROW = 48
 /** Most chunks are smaller, and so decompress in one call. */
 const TYPICAL_TEXT_BYTES = 2 ** 17
-const DECOMPRESS_OPTIONS = { maxOutputLength: MAX_TEXT_BYTES, chunkSize: TYPICAL_TEXT_BYTES }
+/** Few chunks compress better. Allocating the typical size for a small one costs more than decoding it. */
+const HIGH_COMPRESSION_RATIO = 32
 
 /** With the checksum, a corrupt chunk causes an error instead of wrong rows. */
 const COMPRESS_OPTIONS = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
@@ -94,6 +95,12 @@ export const isCorruptDataError = (error: unknown) =>
     (error as { code?: string }).code ?? '',
   ) && !(error instanceof RangeError && !('code' in error))
 
+function decompress(bytes: Uint8Array): Buffer {
+  const expectedBytes = Math.min(HIGH_COMPRESSION_RATIO * bytes.length, TYPICAL_TEXT_BYTES)
+  const chunkSize = Math.max(expectedBytes, constants.Z_MIN_CHUNK)
+  return zstdDecompressSync(bytes, { maxOutputLength: MAX_TEXT_BYTES, chunkSize })
+}
+
 /** Selects rows by their key. */
 export type RowKeyFilter = (key: string) => boolean
 
@@ -116,7 +123,7 @@ export class ChunkDecoder {
    */
   constructor(bytes: Uint8Array, id?: number) {
     try {
-      this.text = zstdDecompressSync(bytes, DECOMPRESS_OPTIONS)
+      this.text = decompress(bytes)
       const reader = new ChunkTextReader(this.text)
       const [rowCount = 0, changeCount = 0] = reader.readNumbers(2)
       this.rowCount = rowCount
