@@ -34,6 +34,8 @@ interface Rule {
 /** The acceptances that are in effect at one time. */
 export class ActiveAcceptances {
   readonly records: readonly Acceptance[]
+  /** The records that select failures themselves. Every test reads them, and most records are of alerts. */
+  readonly patterns: readonly Acceptance[]
   /** The failures of the accepted alerts. */
   readonly alerts: AcceptedFailures
   /** The keys of the accepted conditions that the notifier has not seen to clear. */
@@ -49,6 +51,7 @@ export class ActiveAcceptances {
     const isOfAlert = ({ alertId, acceptedBy }: AlertMember) =>
       alertId !== '' && (acceptedBy === undefined || names.has(acceptedBy))
     this.records = active.filter(({ created }) => created <= at)
+    this.patterns = this.records.filter(({ selector }) => selector.kind !== 'alert')
     this.alerts = new AcceptedFailures(members.filter(isOfAlert))
     this.openKeys = new Set(members.map(({ condition }) => condition.diagnosis?.partOf ?? condition.key))
     this.signature = JSON.stringify([this.records, this.alerts.signature])
@@ -65,11 +68,11 @@ export class AcceptanceMatcher {
   private readonly rules: readonly Rule[]
   private readonly snapshot: NetworkState
 
-  constructor({ records, alerts }: ActiveAcceptances, check: string, snapshot: NetworkState) {
+  constructor({ patterns, alerts }: ActiveAcceptances, check: string, snapshot: NetworkState) {
     this.check = check
     this.alerts = alerts
     this.snapshot = snapshot
-    this.rules = records.flatMap((acceptance) => {
+    this.rules = patterns.flatMap((acceptance) => {
       const selects = compileSelector(acceptance, check, snapshot)
       const bound =
         acceptance.findings && new Map(acceptance.findings.map((one) => [formatConditionKey(one), one]))

@@ -48,8 +48,8 @@ interface Run {
 const formatRecoveryKey = ({ name }: Suppression, finding: BoundFinding) =>
   `${name}\t${formatConditionKey(finding)}`
 
-const listOpenEnded = ({ records }: ActiveAcceptances): Suppression[] =>
-  records.filter(isSuppression).filter(({ until }) => until === undefined)
+const listOpenEnded = ({ patterns }: ActiveAcceptances): Suppression[] =>
+  patterns.filter(isSuppression).filter(({ until }) => until === undefined)
 
 /**
  * Keeps the findings of the suppressions without an end up to date: drops those that have cleared,

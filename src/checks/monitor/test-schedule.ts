@@ -214,9 +214,10 @@ export class TestSchedule {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
     for (const [id, { kind, costMs, isWarm, dueAt, behindSince }] of this.tests) {
+      if (dueAt > now) continue
       // The tests of the servers take no time, and share a poll.
       const needsOwnPoll = this.isSlow(id) && kind !== 'servers'
-      if (dueAt > now || needsOwnPoll !== (speed === 'slow')) continue
+      if (needsOwnPoll !== (speed === 'slow')) continue
       const budget = this.findBudget(id)
       const isOverdue = behindSince !== undefined && budget.admitsUrgent(now - dueAt)
       if (isWarm && !budget.isAvailable && !isOverdue) continue
