@@ -5,8 +5,11 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, extname, join, relative } from 'node:path'
+import { hashInputs } from './inputs.mjs'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
+
+const INPUTS = ['src', 'lab', 'bench', 'web', 'scripts/loaders', 'scripts/build.mjs', 'package-lock.json']
 
 /**
  * True if the bundles match the current sources.
@@ -14,7 +17,7 @@ import { SetupError } from './setup-error.mjs'
  */
 export function bundlesAreCurrent(root) {
   const stamp = stampPath(root)
-  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashSources(root)) return false
+  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashInputs(root, INPUTS)) return false
   return listOutputs(listEntries(root)).every((file) => existsSync(join(root, 'dist', file)))
 }
 
@@ -24,7 +27,7 @@ export function bundlesAreCurrent(root) {
  * @param {string} root
  */
 export async function build(root) {
-  const digest = hashSources(root)
+  const digest = hashInputs(root, INPUTS)
   const entries = listEntries(root)
   await step('Bundling the programs', async () => {
     // With Go's default, esbuild spends a third of its time on collecting garbage.
@@ -365,32 +368,4 @@ function removeStaleBundles(root, entries) {
     const path = join(root, 'dist', name)
     if (/\.c?js$/.test(name) && !wanted.includes(name)) rmSync(path)
   }
-}
-
-/**
- * Hashes all inputs of the build: the sources, the lock file, this script and the loaders.
- * @param {string} root
- */
-function hashSources(root) {
-  const hash = createHash('sha256')
-  const sources = ['src', 'lab', 'bench', 'web', 'scripts/loaders']
-    .flatMap((top) => listFiles(join(root, top)))
-    .sort()
-  const scripts = ['package-lock.json', 'scripts/build.mjs'].map((file) => join(root, file))
-  for (const path of [...sources, ...scripts]) {
-    hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
-  }
-  return hash.digest('hex')
-}
-
-/**
- * @param {string} folder
- * @returns {string[]}
- */
-export function listFiles(folder) {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((item) => {
-    const path = join(folder, item.name)
-    if (item.isDirectory()) return listFiles(path)
-    return item.isFile() ? [path] : []
-  })
 }

@@ -1,16 +1,18 @@
 /** Decides whether the manual's site in dist/docs must be built, and runs scripts/site/main.ts if so. */
 import { execFile } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { listFiles } from './build.mjs'
+import { hashInputs } from './inputs.mjs'
 import { environment, node24 } from './modules.mjs'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
 
-const INPUT_DIRECTORIES = ['docs', 'scripts/site', 'packaging/ansible', 'packaging/container']
-const INPUT_FILES = [
+const INPUTS = [
+  'docs',
+  'scripts/site',
+  'packaging/ansible',
+  'packaging/container',
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
@@ -23,7 +25,7 @@ const INPUT_FILES = [
 /** @param {string} root */
 export function siteIsCurrent(root) {
   if (!existsSync(stampPath(root)) || !existsSync(join(root, 'dist/docs'))) return false
-  return readFileSync(stampPath(root), 'utf8') === hashInputs(root)
+  return readFileSync(stampPath(root), 'utf8') === hashInputs(root, INPUTS)
 }
 
 /**
@@ -31,7 +33,7 @@ export function siteIsCurrent(root) {
  * @param {string} root
  */
 export async function buildSite(root) {
-  const digest = hashInputs(root)
+  const digest = hashInputs(root, INPUTS)
   await step('Building the manual', async () => {
     // The tests set NODE_ENV, which would select Vue's development build.
     const env = { ...environment(root), NODE_ENV: 'production' }
@@ -47,15 +49,3 @@ export async function buildSite(root) {
 
 /** @param {string} root */
 const stampPath = (root) => join(root, 'dist/.site-built-from')
-
-/** @param {string} root */
-function hashInputs(root) {
-  const hash = createHash('sha256')
-  const inputs = INPUT_DIRECTORIES.flatMap((directory) => listFiles(join(root, directory))).sort()
-  for (const path of [...inputs, ...INPUT_FILES.map((file) => join(root, file))])
-    hash
-      .update(`${relative(root, path)}\0`)
-      .update(readFileSync(path))
-      .update('\0')
-  return hash.digest('hex')
-}
