@@ -18,6 +18,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,6 +33,7 @@ import {
   toDebianVersion,
 } from './deb-contents.ts'
 import { listLibraryDependencies, readLinkerNeeds } from './deb-libraries.ts'
+import { hashInputs } from './inputs.mjs'
 import { buildPortablePackages } from './portable-packages.ts'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
@@ -39,6 +41,9 @@ import { SetupError } from './setup-error.mjs'
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const cpus = { amd64: 'x64', arm64: 'arm64' } as const
 type Arch = keyof typeof cpus
+
+/** The stamp of the bundles stands for them, the sources and the lock file. */
+const INPUTS = ['dist/.built-from', 'dist/docs', 'packaging', 'scripts', 'package.json', 'CHANGELOG.md']
 
 try {
   await main(process.argv.slice(2))
@@ -54,85 +59,91 @@ async function main(args: string[]): Promise<void> {
   const own = chosen ?? (process.arch === 'arm64' ? 'arm64' : 'amd64')
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const time = readSourceTime()
+  const digest = `${hashInputs(root, INPUTS)} ${time.getTime()}`
   const folder = mkdtempSync(join(tmpdir(), 'netq-deb-'))
+  const cache = join(root, 'dist/.npm')
   const downloads: string[] = []
   try {
     for (const arch of hasDownloads && !chosen ? (['amd64', 'arm64'] as const) : [own]) {
       for (const name of packages.filter((one) => arch === own || one === 'netq-agent')) {
-        const build = { version, arch, time, staging: join(folder, `${name}-${arch}`) }
-        const file = await buildDeb(name, build, () =>
-          stagePackage(name, build.staging, {
-            ...build,
-            root,
-            cpu: cpus[arch],
-            cache: join(root, 'dist/.npm'),
-          }),
-        )
+        const staging = join(folder, `${name}-${arch}`)
+        const build = { name, version, arch, time, digest, staging }
+        const putFiles = () => stagePackage(name, staging, { ...build, root, cpu: cpus[arch], cache })
+        const file = await buildDeb(build, putFiles)
         if (hasDownloads) downloads.push(file)
         if (!hasDownloads || name !== 'netq-agent') continue
-        downloads.push(...(await buildPortable(build, file)))
+        downloads.push(...(await buildPortable(build, putFiles, file)))
       }
     }
+    if (!hasDownloads) return
     const staging = join(folder, 'downloads')
-    if (hasDownloads)
-      await buildDeb('netq-downloads', { version, arch: 'all', time, staging }, () =>
-        stageDownloads(staging, downloads, { root, version }),
-      )
+    await buildDeb(
+      { name: 'netq-downloads', version, arch: 'all', time, digest: `${digest} ${downloads}`, staging },
+      () => stageDownloads(staging, downloads, { root, version }),
+    )
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
 interface DebBuild {
+  readonly name: Package | 'netq-downloads'
   readonly version: string
   readonly arch: Arch | 'all'
   readonly time: Date
+  /** Identifies all that the package is made from. */
+  readonly digest: string
   readonly staging: string
 }
 
-/** Compression takes most of the time, and each run of the machines tier asks for the packages. */
+/** Each run of the machines tier asks for the packages. */
 function buildUnlessCurrent(name: string, digest: string, files: readonly string[], build: () => void): void {
   const stamp = join(root, 'dist', `.${name}-built-from`)
-  const describeBuild = () => [digest, ...files.map(md5)].join(' ')
+  const describeBuild = () => [digest, ...files.map((file) => statSync(file).mtimeMs)].join(' ')
   if ([stamp, ...files].every(existsSync) && readFileSync(stamp, 'utf8') === describeBuild()) return
   build()
   writeFileSync(stamp, describeBuild())
 }
 
+function ensureStaged(build: DebBuild, putFiles: () => void): void {
+  if (existsSync(build.staging)) return
+  mkdirSync(build.staging)
+  putFiles()
+  writeControl(build)
+  normalize(build.staging, build.time)
+}
+
 /** Returns the paths of the RPM and the tarball that have the files of this netq-agent package. */
-async function buildPortable(build: DebBuild & { readonly arch: Arch }, deb: string): Promise<string[]> {
+async function buildPortable(
+  build: DebBuild & { readonly arch: Arch },
+  putFiles: () => void,
+  deb: string,
+): Promise<string[]> {
   const stem = deb.replace(/\.deb$/, '')
   const files = [`${stem}.rpm`, `${stem}.tar.gz`]
-  const sources = ['package.json', 'scripts/deb-contents.ts', 'scripts/portable-packages.ts']
-  const inputs = [deb, ...sources.map((path) => join(root, path))]
-  const digest = [hashTree(join(root, 'packaging/portable')), ...inputs.map(md5)].join(' ')
   await step(`Building the RPM and the tarball for ${build.arch}`, () =>
-    buildUnlessCurrent(`portable-${build.arch}`, digest, files, () => buildPortablePackages(build, stem)),
+    buildUnlessCurrent(`portable-${build.arch}`, build.digest, files, () => {
+      ensureStaged(build, putFiles)
+      buildPortablePackages(build, stem)
+    }),
   )
   return files
 }
 
 /** Returns the path of the package. */
-async function buildDeb(
-  name: Package | 'netq-downloads',
-  build: DebBuild,
-  stage: () => void,
-): Promise<string> {
-  const { version, arch, time, staging } = build
+async function buildDeb(build: DebBuild, putFiles: () => void): Promise<string> {
+  const { name, version, arch, time, digest, staging } = build
   const file = join(root, 'dist/deb', `${name}_${version}_${arch}.deb`)
-  await step(`Building ${name}_${version}_${arch}.deb`, () => {
-    mkdirSync(staging, { recursive: true })
-    stage()
-    writeControl(name, build)
-    normalize(staging, time)
-    mkdirSync(dirname(file), { recursive: true })
-    buildUnlessCurrent(`${name}-${arch}`, hashTree(staging), [file], () => {
+  await step(`Building ${name}_${version}_${arch}.deb`, () =>
+    buildUnlessCurrent(`${name}-${arch}`, digest, [file], () => {
+      ensureStaged(build, putFiles)
+      mkdirSync(dirname(file), { recursive: true })
       // Another test run may be installing the previous file.
       const partial = `${file}.${process.pid}`
       pack(staging, partial, time, name !== 'netq-downloads')
       renameSync(partial, file)
-    })
-  })
+    }),
+  )
   process.stdout.write(`${file}\n`)
   return file
 }
@@ -152,7 +163,7 @@ function readSourceTime(): Date {
 }
 
 /** Writes DEBIAN/: the control file, maintainer scripts, conffiles and checksums. */
-function writeControl(name: Package | 'netq-downloads', { version, arch, staging }: DebBuild): void {
+function writeControl({ name, version, arch, staging }: DebBuild): void {
   const source = join(root, 'packaging', name)
   const folder = join(staging, 'DEBIAN')
   const files = listFiles(staging).filter((path) => lstatSync(join(staging, path)).isFile())
@@ -184,16 +195,6 @@ function md5(path: string): string {
   return createHash('md5').update(readFileSync(path)).digest('hex')
 }
 
-/** Hashes all that a package is made from, which includes this script. */
-function hashTree(staging: string): string {
-  const hash = createHash('sha256').update(readFileSync(import.meta.filename))
-  for (const path of listFiles(staging)) {
-    const { mode, mtimeMs } = lstatSync(join(staging, path))
-    hash.update(`${path} ${mode} ${mtimeMs} ${md5(join(staging, path))}\n`)
-  }
-  return hash.digest('hex')
-}
-
 /** npm packages set the executable bit on all kinds of files, so it is ignored there. */
 function isExecutable(path: string): boolean {
   return (lstatSync(path).mode & 0o111) !== 0 && !path.includes('/node_modules/')
@@ -214,10 +215,11 @@ function normalize(staging: string, time: Date): void {
 
 function pack(staging: string, file: string, time: Date, compresses: boolean): void {
   const env = { ...process.env, SOURCE_DATE_EPOCH: String(time.getTime() / 1000) }
-  // xz level 1 takes 9 s for 34 MB; the default takes 60 s for 28 MB (2 cores).
+  // As in the RPM and the tarball. xz at level 1 saves a quarter of the size, and takes five times as long.
+  // Debian 11 cannot unpack zstd.
   const argv = [
     '--root-owner-group',
-    ...(compresses ? ['-Zxz', '-z1'] : ['-Znone']),
+    ...(compresses ? ['-Zgzip', '-z3'] : ['-Znone']),
     '--build',
     staging,
     file,
