@@ -34,12 +34,22 @@ const withoutAlgolia: Plugin = {
   load: (id) => (id === '\0empty' ? '' : undefined),
 }
 
+/** The server's bundle only renders the pages once, so it needs neither a search index nor tree shaking. */
+const plainServerBundle: Plugin = {
+  name: 'plain-server-bundle',
+  enforce: 'pre',
+  apply: (_, { isSsrBuild }) => isSsrBuild === true,
+  config: () => ({ build: { rollupOptions: { treeshake: false } } }),
+  load: (id) => (id === '/@localSearchIndex' ? 'export default {}' : undefined),
+}
+
 function stageSources(): void {
   for (const [file, sitePath] of listSources())
     cpSync(join(REPO_ROOT, file), join(staging, isPage(file) ? '' : 'public', sitePath))
   cpSync(join(import.meta.dirname, 'theme'), join(staging, '.vitepress/theme'), { recursive: true })
   // VitePress reads its configuration only from a file.
-  const vite = { plugins: [packageCollector, withoutAlgolia], build: { reportCompressedSize: false } }
+  const plugins = [packageCollector, withoutAlgolia, plainServerBundle]
+  const vite = { plugins, build: { reportCompressedSize: false } }
   Object.assign(globalThis, { siteConfig: { ...config, vite } })
   writeFileSync(join(staging, '.vitepress/config.mjs'), 'export default globalThis.siteConfig\n')
 }
