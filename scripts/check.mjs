@@ -1,10 +1,14 @@
 import { spawn } from 'node:child_process'
+import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { environment, node24 } from './modules.mjs'
 
+/** Each thread of tsc works out the same types again. That pays only if the four checks leave cores idle. */
+const TSC = ['tsc', '--noEmit', '--checkers', cpus().length > 4 ? '4' : '1']
+
 const checks = [
-  { what: 'Types', argv: ['tsc', '--noEmit'] },
-  { what: 'Types of the web console', argv: ['tsc', '--noEmit', '--project', 'web'] },
+  { what: 'Types', argv: TSC },
+  { what: 'Types of the web console', argv: [...TSC, '--project', 'web'] },
   { what: 'Format and lint', argv: ['biome', 'check'] },
   { what: 'Unused code', argv: ['knip', '--no-progress'] },
 ]
@@ -34,7 +38,8 @@ function run(root, [tool = '', ...rest]) {
   const program = join(root, 'node_modules/.bin', tool)
   const child = spawn(node24(root), [program, ...rest], {
     cwd: root,
-    env: environment(root),
+    // tsc keeps most of what it allocates, so Go's default collects garbage to little effect.
+    env: { GOGC: '400', ...environment(root) },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let output = ''
