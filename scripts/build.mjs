@@ -11,24 +11,28 @@ import { SetupError } from './setup-error.mjs'
 
 const INPUTS = ['src', 'lab', 'bench', 'web', 'scripts/loaders', 'scripts/build.mjs', 'package-lock.json']
 
+/** @typedef {'all' | 'npm-package'} Scope The npm package has few of the lab's programs. */
+
 /**
  * True if the bundles match the current sources.
  * @param {string} root
+ * @param {Scope} scope
  */
-export function bundlesAreCurrent(root) {
+export function bundlesAreCurrent(root, scope) {
   const stamp = stampPath(root)
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashInputs(root, INPUTS)) return false
-  return listOutputs(listEntries(root)).every((file) => existsSync(join(root, 'dist', file)))
+  return listOutputs(listEntries(root, scope)).every((file) => existsSync(join(root, 'dist', file)))
 }
 
 /**
  * Builds the bundles and replaces them atomically, so running programs are unaffected. On a build error it
  * throws a SetupError and leaves the bundles unchanged.
  * @param {string} root
+ * @param {Scope} scope
  */
-export async function build(root) {
+export async function build(root, scope = 'all') {
   const digest = hashInputs(root, INPUTS)
-  const entries = listEntries(root)
+  const entries = listEntries(root, scope)
   await step('Bundling the programs', async () => {
     // With Go's default, esbuild spends a third of its time on collecting garbage.
     process.env.GOGC ??= '400'
@@ -351,14 +355,21 @@ const LAB_PROGRAMS = {
 /** @param {string} entry */
 const bundleName = (entry) => LAB_PROGRAMS[entry] ?? basename(entry, '.ts')
 
-/** @param {string} root */
-function listEntries(root) {
+/**
+ * @param {string} root
+ * @param {Scope} scope
+ */
+function listEntries(root, scope) {
   const programs = readdirSync(join(root, 'src/app/main')).filter((name) => name.endsWith('.ts'))
-  return [...programs.sort().map((name) => `src/app/main/${name}`), ...Object.keys(LAB_PROGRAMS)]
+  const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const labPrograms = Object.keys(LAB_PROGRAMS).filter(
+    (entry) => scope === 'all' || files.includes(`dist/${bundleName(entry)}.js`),
+  )
+  return [...programs.sort().map((name) => `src/app/main/${name}`), ...labPrograms]
 }
 
 /**
- * Deletes bundles whose entry point no longer exists.
+ * Deletes the bundles of earlier builds that this one did not replace.
  * @param {string} root
  * @param {readonly string[]} entries
  */

@@ -175,7 +175,7 @@ const targets = {
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
   // .ci/run starts these three early, beside other stages.
-  setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles', 'site'], run: async () => 0 },
+  setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles', 'packages'], run: async () => 0 },
   'setup caches': {
     needs: [],
     async run() {
@@ -258,7 +258,7 @@ async function preparePackage() {
       'npm cannot install a package globally from git if it has to be built. netq was not installed. ' +
         'Run: npm pack <git URL> && npm install -g ./netq-*.tgz',
     )
-  await setUp(['bundles', 'site'])
+  await setUp(['bundles', 'site'], 'npm-package')
   return runs('scripts/npm-licences.ts')([])
 }
 
@@ -266,15 +266,16 @@ async function preparePackage() {
  * Checks without the lock first, to avoid waiting when nothing is missing, and again under it, because the
  * previous holder may have done the work.
  * @param {readonly Need[]} needs
+ * @param {import('./build.mjs').Scope} scope
  */
-async function setUp(needs) {
+async function setUp(needs, scope = 'all') {
   await ensureSystem(needs)
   if (needs.includes('clocks')) await ensureLdapPackages(root)
-  const current = () => modulesAreCurrent(root) && (!needs.includes('bundles') || bundlesAreCurrent(root))
-  if (!current()) {
+  const lacksBundles = () => needs.includes('bundles') && !bundlesAreCurrent(root, scope)
+  if (!modulesAreCurrent(root) || lacksBundles()) {
     await withLock(join(root, 'dist/.lock'), async (lock) => {
       if (!modulesAreCurrent(root)) await installModules(root, lock)
-      if (needs.includes('bundles') && !bundlesAreCurrent(root)) await build(root)
+      if (lacksBundles()) await build(root, scope)
     })
   }
   if ((needs.includes('site') || needs.includes('packages')) && !siteIsCurrent(root)) {
