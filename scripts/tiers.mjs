@@ -37,6 +37,7 @@ export const PROJECTS = {
 const NEEDS_BY_FILE = {
   'test/system/console/manual.test.ts': ['site'],
   'test/cluster/server/anonymous-access.test.ts': ['site'],
+  'test/system/install/npm.test.ts': ['site'],
   'test/system/scripts/restricted.test.ts': ['site'],
   'test/system/lab/kubernetes.test.ts': ['machines', 'docker', 'packages'],
 }

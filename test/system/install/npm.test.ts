@@ -3,13 +3,12 @@ import { once } from 'node:events'
 import {
   chmodSync,
   chownSync,
-  cpSync,
-  existsSync,
   globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -51,51 +50,36 @@ async function exec(cwd: string, command: string, ...args: string[]): Promise<st
 
 /** Commits the working tree to a new repository, which is then like a fresh clone: nothing is built. */
 async function createRepository(path: string): Promise<void> {
-  const listed = await exec(checkout, 'git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard')
-  for (const file of listed.split('\0').filter((file) => file !== '' && existsSync(join(checkout, file))))
-    cpSync(join(checkout, file), join(path, file))
-  await exec(path, 'git', 'init', '--quiet')
+  const git = (...args: string[]) =>
+    exec(checkout, 'git', `--git-dir=${path}`, `--work-tree=${checkout}`, ...args)
+  await exec(directory, 'git', 'init', '--quiet', '--bare', path)
   // npm's clone would otherwise compress all files and search them for deltas.
-  await exec(path, 'git', 'config', 'core.compression', '0')
-  await exec(path, 'git', 'config', 'pack.window', '0')
-  await exec(path, 'git', 'add', '--all')
-  await exec(
-    path,
-    'git',
-    '-c',
-    'user.name=test',
-    '-c',
-    'user.email=test@example.org',
-    'commit',
-    '-qm',
-    'test',
-  )
+  await git('config', 'core.compression', '0')
+  await git('config', 'pack.window', '0')
+  await git('add', '--all')
+  await git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '-qm', 'test')
 }
 
 beforeAll(async () => {
   chmodSync(tmpdir(), 0o711)
   directory = mkdtempSync(join(tmpdir(), 'i-'))
   chmodSync(directory, 0o755)
-  const clone = join(directory, 'clone')
+  const repository = join(directory, 'repository')
   const prefix = join(directory, 'prefix')
   const project = join(directory, 'my project')
-  await createRepository(clone)
   const installTarball = async () => {
-    // The installation from git covers the slow steps: installing the dependencies and building the manual.
-    symlinkSync(join(checkout, 'node_modules'), join(clone, 'node_modules'))
-    for (const path of ['dist/docs', 'dist/.site-built-from'].filter((one) =>
-      existsSync(join(checkout, one)),
-    ))
-      cpSync(join(checkout, path), join(clone, path), { recursive: true })
-    await exec(clone, 'npm', 'pack', '--pack-destination', directory)
+    // The checkout is built. The installation from git covers installing the dependencies and building.
+    rmSync(join(checkout, 'dist/licences.txt'), { force: true })
+    await exec(checkout, 'npm', 'pack', '--pack-destination', directory)
     const tarball = join(directory, `netq-${VERSION}.tgz`)
     packedFiles = (await exec(directory, 'tar', '-tzf', tarball)).replaceAll(/^package\//gm, '').split('\n')
     await exec(directory, 'npm', 'install', '--global', '--prefix', prefix, tarball)
   }
   const installFromGit = async () => {
+    await createRepository(repository)
     mkdirSync(project)
     writeFileSync(join(project, 'package.json'), '{}')
-    await exec(project, 'npm', 'install', `git+file://${clone}`)
+    await exec(project, 'npm', 'install', `git+file://${repository}`)
   }
   // Both must have ended before a failure removes their directory.
   for (const result of await Promise.allSettled([installTarball(), installFromGit()]))
@@ -143,7 +127,7 @@ test('the tarball contains the programs and their licenses, and depends on the p
     exceptManualPage.filter((file) => /^(test|src|lab|bench|web)\/|\.tsx?$|bench|fault/.test(file)),
   ).toEqual([])
 
-  const read = (file: string) => readFileSync(join(directory, 'clone', file), 'utf8')
+  const read = (file: string) => readFileSync(join(checkout, file), 'utf8')
   const bundles = Object.entries(JSON.parse(read('dist/packages.json')))
     .filter(([name]) => packedFiles.includes(`dist/${name}`))
     .map(([, packages]) => packages)
@@ -160,6 +144,11 @@ test('the tarball contains the programs and their licenses, and depends on the p
     'node_modules/vitepress',
   ]))
     expect(licenses).toMatch(new RegExp(`^${path.split('node_modules/').at(-1)} \\d`, 'm'))
+})
+
+test('the installation from git has the same programs as the tarball', () => {
+  const list = (modules: string) => readdirSync(join(directory, modules, 'netq/dist'))
+  expect(list('my project/node_modules')).toEqual(list('prefix/lib/node_modules'))
 })
 
 test.each([
