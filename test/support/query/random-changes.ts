@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto'
 import { expect } from 'vitest'
 import { Random } from '../../../lab/faults/random.ts'
 import { LiveModel } from '../../../src/checks/monitor/live-model.ts'
+import { memoizeByIdentity } from '../../../src/network/memo/identity-cache.ts'
 import type { ChangeLogEntry } from '../../../src/protocol/core/batch.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { runChecks } from '../../../src/query/checks/run.ts'
@@ -63,6 +65,8 @@ const CHECKS = ALL_CHECKS.filter(({ line }) => !/cluster|own|topology/.test(line
   ...check,
   tests: check.tests.filter(({ load, keyword }) => !load && !keyword),
 }))
+
+const digest = memoizeByIdentity((value: object) => hash('sha256', JSON.stringify(value)))
 
 export function createNetwork(isOverlay: boolean): FakeNetwork {
   const network = isOverlay ? centralGateway() : leafSpine()
@@ -237,17 +241,10 @@ export async function compareOnNetwork(
   // Which pair is the example depends on whether an address has ever had a host route.
   const formatAbout = (about: object) =>
     JSON.stringify({ ...about, ...(pickChange && { example: undefined }) })
+  const listAgents = () => hostnames.flatMap((name) => network.agents.get(name) ?? [])
   const evaluate = async (model?: QueryDataSources['model']) => {
     const rows = Object.fromEntries(tables.map((table) => [table, listRows(table)]))
-    const store = Object.assign(
-      new FakeReader(
-        hostnames.flatMap((name) => network.agents.get(name) ?? []),
-        rows,
-      ),
-      {
-        baselineRows: network.baseline,
-      },
-    )
+    const store = Object.assign(new FakeReader(listAgents(), rows), { baselineRows: network.baseline })
     const sources = {
       store,
       acceptances: async () => [],
@@ -263,8 +260,8 @@ export async function compareOnNetwork(
   }
   const active: (() => unknown)[] = []
   const reasons = new Set<string>()
-  /** By the number of active faults. An undo returns to rows that have been evaluated in full before. */
-  const fullResults: Awaited<ReturnType<typeof evaluate>>[] = []
+  /** As JSON, by the agents and rows. Undos and repeated faults lead to states that are already known. */
+  const fullResults = new Map<string, string>()
   for (let n = 0; n < count; n++) {
     // Undoing in reverse order restores the healthy network.
     if (
@@ -274,10 +271,12 @@ export async function compareOnNetwork(
       active.pop()!()
     else active.push(injectFault())
     const incremental = await evaluate(() => live.update())
-    fullResults.length = active.length + 1
-    fullResults[active.length] ??= await evaluate()
-    for (const [i, full] of fullResults[active.length]!.entries())
-      expect(incremental[i], `seed ${seed}, change ${n}`).toEqual(full)
+    const key = [...listAgents(), ...tables.map(listRows)].map(digest).join()
+    const full = fullResults.get(key) ?? JSON.stringify(await evaluate())
+    fullResults.set(key, full)
+    // Comparing the texts is much faster, and `expect` shows the difference.
+    if (JSON.stringify(incremental) !== full)
+      expect(incremental, `seed ${seed}, change ${n}`).toEqual(JSON.parse(full))
     for (const finding of incremental[CHECKS.findIndex(({ line }) => line.name === 'check-reachability')]!
       .findings)
       reasons.add(finding.replace(/.*\} |\S*\d\S*/g, ''))
