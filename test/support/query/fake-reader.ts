@@ -165,7 +165,7 @@ export class FakeReader implements StoreReader {
   async *scan(
     tables: readonly string[],
     hostnames: readonly string[],
-    { isWanted, isWantedText, onMissing }: ScanOptions = {},
+    { isWanted, isWantedText, onMissing, ignoresKeys }: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
     this.requestedHosts.push(...hostnames)
     for (const hostname of this.malformedRowHosts) onMissing?.(hostname, 'no-row')
@@ -173,10 +173,11 @@ export class FakeReader implements StoreReader {
     for (const hostname of hostnames)
       for (const [i, name] of tables.entries()) {
         const table = findTable(name)
+        const needsKeys = !ignoresKeys || isWanted !== undefined
         const rows: StoredRow[] = []
         const keys: string[] = []
         for (const one of byHost[i]!.get(hostname) ?? []) {
-          const key = table ? formatRowKey(table, one.row) : ''
+          const key = table && needsKeys ? formatRowKey(table, one.row) : ''
           if (table && isWanted?.(key, name, hostname) === false) continue
           if (isWantedText?.(JSON.stringify(one.row), name) === false) continue
           rows.push(one)

@@ -36,15 +36,16 @@ const rowsWith = (fields: readonly string[], value: readonly string[]): Row[] =>
 const leaves = Array.from({ length: 20 }, (_, i) => `leaf${i}`)
 const agents = ['rogue', ...leaves].map((name) => agent(name))
 
-/** Builds a store with the rows of `rogue` and 2,000 normal rows in each table. */
-function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReader {
+/** Builds the rows of `rogue` and 2,000 normal rows in each table. */
+function buildTables(rogue: (fields: readonly string[]) => readonly Row[]): Record<string, StoredRow[]> {
   const rows = tables.map(({ name, fields }): [string, StoredRow[]] => {
     const usual = buildRow(fields, 'x')
     const others = leaves.flatMap((host) => Array.from({ length: 100 }, () => stored(host, usual)))
     return [name, [...rogue(fields).map((row) => stored('rogue', row)), ...others]]
   })
-  return new FakeReader(agents, Object.fromEntries(rows))
+  return Object.fromEntries(rows)
 }
+const hugeRows = buildTables((fields) => [buildRow(fields, long), buildRow(fields, list)])
 
 /** The queries that need neither history nor statistics. */
 const queryNames = [...queryHandlers.keys()].filter(
@@ -63,7 +64,7 @@ const args: Readonly<Record<string, QueryParams['args']>> = {
 it.each(selectCases(queryNames))(
   '%s stays fast with 1 MB rows, and still shows the other hosts',
   async (question) => {
-    const hostileReader = reader((fields) => [buildRow(fields, long), buildRow(fields, list)])
+    const hostileReader = new FakeReader(agents, hugeRows)
     const results: string[] = []
     const cost = await measureCpuMs(async () => {
       const target = question === 'impact' && { hostname: 'rogue' }
@@ -96,7 +97,10 @@ testAtScale('checks stay fast and complete when one host has over 10,000 rows in
     state: 'up',
   })
   const rows = Array.from({ length: 15_000 }, (_, i) => row(i))
-  const hostileReader = reader(() => rows)
+  const hostileReader = new FakeReader(
+    agents,
+    buildTables(() => rows),
+  )
   const runAll = () => show({ question: 'check-all', args: {} }, hostileReader, NOW)
   expect(await measureCpuMs(runAll)).toBeLessThan(2 * MAX_CPU_MS)
   const { body } = await show({ question: 'check-mtu', args: { json: true } }, hostileReader, NOW)
