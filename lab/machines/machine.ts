@@ -11,7 +11,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
 
@@ -31,7 +31,7 @@ export interface MachineOptions {
   readonly address: string
   /** Path of its network namespace; see LabNetwork. */
   readonly network: string
-  /** See ensureBaseImage. */
+  /** See ensureBaseImage and createLayer. */
   readonly base: string
   /** Lets its services configure its network namespace. FRR does not start without this. */
   readonly netAdmin?: boolean
@@ -88,12 +88,18 @@ export class Machine implements CommandTarget {
   create(): void {
     process.on('exit', this.onExit)
     const { folder, hosts, name } = this.options
-    const etc = join(folder, 'upper/etc')
-    for (const path of [etc, join(folder, 'work'), join(folder, 'root')]) mkdirSync(path, { recursive: true })
+    for (const path of ['work', 'root']) mkdirSync(join(folder, path), { recursive: true })
     const lines = ['127.0.0.1 localhost', ...hosts.map((host) => `${host.address} ${host.name}`)]
-    writeFileSync(join(etc, 'hostname'), `${name}\n`)
-    writeFileSync(join(etc, 'hosts'), `${lines.join('\n')}\n`)
-    writeFileSync(join(etc, 'machine-id'), `${randomBytes(16).toString('hex')}\n`)
+    this.addFile('/etc/hostname', `${name}\n`)
+    this.addFile('/etc/hosts', `${lines.join('\n')}\n`)
+    this.addFile('/etc/machine-id', `${randomBytes(16).toString('hex')}\n`)
+  }
+
+  /** Writes a file to its disk, while it is off. */
+  addFile(path: string, text: string): void {
+    const file = join(this.options.folder, 'upper', path)
+    mkdirSync(dirname(file), { recursive: true })
+    writeFileSync(file, text)
   }
 
   /** Its root directory as seen from the host, while it runs. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
 import { readSecrets } from '../../src/base/config/secrets.ts'
 import { requireSecretsKey } from '../../src/base/config/secrets-key.ts'
@@ -13,8 +13,9 @@ import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { skip } from '../setup/skip.ts'
 import { expectSuccess } from '../support/containers.ts'
 import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../support/ha-guide.ts'
+import { createInstalledImages } from '../support/installed-images.ts'
 import { Load } from '../support/load.ts'
-import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
 import { PacketCapture } from '../support/packet-capture.ts'
 import { SECRET } from '../support/receiver.ts'
 import { RemoteReceiver } from '../support/remote-receiver.ts'
@@ -38,6 +39,7 @@ const PROBE_TEXT = 'text-in-the-clear'
 const blocker = findMachineBlocker()
 const page = readGuideSections()
 let folder = ''
+let images: ReturnType<typeof createInstalledImages>
 let set: MachineSet
 let load: Load
 let capture: PacketCapture
@@ -111,18 +113,24 @@ else describe('NetQ HA guide on booted machines', defineTests)
 function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage(), [
-      ...GUIDE_HOSTS,
-      FURTHER_HOST,
-    ])
+    images = createInstalledImages(folder)
+    const hosts = [...GUIDE_HOSTS, FURTHER_HOST].map((host) =>
+      NODES.includes(host.name) ? { ...host, base: images.node.image } : host,
+    )
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, images.server.image, hosts)
     set.create()
+    // The guide's commands then find netqd idle on the switch. On a server the setting has no effect.
+    for (const name of [...NODES, 'ts01'])
+      on(name).addFile(
+        '/etc/systemd/system/netqd.service.d/idle.conf',
+        '[Service]\nEnvironment=NETQ_IDLE_SECONDS=1\n',
+      )
     runInNetwork('switch', 'nft', SWITCH_FIREWALL)
     runInNetwork('switch', 'ip', 'link', 'add', INTERFACE, 'type', 'bridge')
     await receiver.start(set.outside, EXTERNAL_HOST.address)
     capture = new PacketCapture(join(folder, 'traffic.pcap'))
     // The receiver is an outside service, and takes plain HTTP.
     await capture.start(set.bridgeNamespace, `not tcp port ${new URL(receiver.url).port}`)
-    await Promise.all(set.machines.map((machine) => machine.boot()))
   }, 300_000)
 
   afterAll(async () => {
@@ -133,16 +141,14 @@ function defineTests() {
 
   saveLogsOnFailure(() => set.machines)
 
-  it('the packages install, and every machine runs', async () => {
-    await Promise.all(
-      set.machines.map((machine) => installOn(machine, NODES.includes(machine.name) ? 'node' : 'server')),
-    )
-    // The guide's commands then find netqd idle on the switch. On a server the setting has no effect.
-    const dropIn = '/etc/systemd/system/netqd.service.d'
-    const script = `mkdir ${dropIn} && printf '[Service]\\nEnvironment=NETQ_IDLE_SECONDS=1\\n' > ${dropIn}/idle.conf &&
-      systemctl daemon-reload && systemctl restart netqd`
-    for (const name of [...NODES, 'ts01'])
-      expect(await on(name).system('sh', '-c', script)).toMatchObject({ status: 0 })
+  it('the packages install into an image chroot without /proc', () => {
+    expect(images.node.output + images.server.output).not.toMatch(/\/proc|[Ff]ailed|cannot/)
+    expect(readFileSync(join(images.node.files, 'etc/passwd'), 'utf8')).toMatch(/^netqd:/m)
+  })
+
+  it('the machines boot from that image', async () => {
+    // The other two boot when they are needed.
+    await Promise.all(['ts01', 'ts02', 'ts03', 'switch'].map((name) => on(name).boot()))
     await waitForIdleNetqd('switch')
     await expectHealthy(set.machines)
   }, 300_000)
@@ -159,6 +165,8 @@ function defineTests() {
     load = new Load({ kind: 'agent', count: 3, servers, folder: join(folder, 'load') }, set.outside)
     load.start()
     await load.waitForWrites()
+    // The next three tests leave the servers alone.
+    await load.quiet()
   })
 
   it('has the rows of the switch, which reaches only ports 6379 and 26379', async () => {
@@ -168,6 +176,7 @@ function defineTests() {
 
   it('a further host without a token reports, and reads nothing until it is accepted', async () => {
     const { name } = FURTHER_HOST
+    await on(name).boot()
     await run(name, 'netq config add server 10.0.0.5 10.0.0.6 10.0.0.7 && netq config restart agent')
     await waitUntilFresh(name)
     for (const query of ['show agents', 'switch show interfaces', `${name} show interfaces`])
@@ -212,6 +221,7 @@ function defineTests() {
   })
 
   it('Checking HA Mode Status, and Restarting HA Mode Services', async () => {
+    await load.resume()
     await follow('Checking HA Mode Status')
     await follow('Restarting HA Mode Services')
     await expectClusterHealthy('ts01', 'ts02', 'ts03')
@@ -247,6 +257,8 @@ function defineTests() {
   })
 
   it('Replacing a Replica with a New Server', async () => {
+    await on('ts04').boot()
+    await expect.poll(() => run('ts04', 'netq show agents; true')).toMatch(/^ts04 +Fresh /m)
     await makeMaster('ts01')
     const heading = 'Replacing a Replica with a New Server'
     const steps = page.get(heading)!

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -10,7 +10,13 @@ import { until as within } from '../../lab/util/until.ts'
 import { formatBasicAuth } from '../../src/stats/influx/client.ts'
 import { skip } from '../setup/skip.ts'
 import { expectHealthy } from '../support/ha-guide.ts'
-import { installOn, packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import {
+  ensureUncompressed,
+  installOn,
+  packageFile,
+  readLoggedErrors,
+  saveLogsOnFailure,
+} from '../support/machines.ts'
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { until } from '../support/until.ts'
 
@@ -62,23 +68,6 @@ function defineTests() {
   it("hide a new server's backups from the netqd that the node already ran", async () => {
     const listing = ['nsenter', '--target', await pidOf('netqd'), '--mount', 'stat', '--format=%a']
     expect((await machine.system(...listing, '/var/log/backup')).out).toBe('0\n')
-  })
-
-  it('install into an image chroot without /proc', () => {
-    const names = ['upper', 'work', 'root'].map((name) => join(folder, 'image', name))
-    for (const place of names) mkdirSync(place, { recursive: true })
-    const [upper = '', work = '', root = ''] = names
-    for (const name of ['netq-agent', 'netq-ts'] as const)
-      copyFileSync(packageFile(name), join(upper, `${name}.deb`))
-    const line = `mount -t overlay overlay -o lowerdir=${ensureBaseImage()},upperdir=${upper},workdir=${work} ${root} &&
-      exec chroot ${root} dpkg --install /netq-agent.deb /netq-ts.deb`
-    const run = spawnSync('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', line], {
-      env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive' },
-      encoding: 'utf8',
-    })
-    expect(`${run.status} ${run.status === 0 ? '' : run.stdout + run.stderr}`).toBe('0 ')
-    expect(run.stdout + run.stderr).not.toMatch(/\/proc|[Ff]ailed|cannot/)
-    expect(readFileSync(join(upper, 'etc/passwd'), 'utf8')).toMatch(/^netqd:/m)
   })
 
   it('ship units with an exposure level of at most 2.0', async () => {
@@ -297,7 +286,7 @@ function defineTests() {
     const redis = await pidOf('netq-redis')
     const auth = await pidOf('cts-auth')
     const agent = await pidOf('netq-agent')
-    await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
+    await machine.install([packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed), 'dpkg')
     expect(await text('/etc/netq/netq.yml')).toBe(config)
     expect(await text('/var/lib/dpkg/info/netq-agent.conffiles'), 'dpkg would ask').not.toContain('netq.yml')
     expect(await pidOf('netq-redis')).toBe(redis)
@@ -390,7 +379,7 @@ function defineTests() {
       const { out } = await machine.system('redis-cli', 'set', 'somebody', 'uses it')
       return out === 'OK\n'
     })
-    const output = await machine.install([packageFile('netq-ts')])
+    const output = await machine.install([ensureUncompressed(packageFile('netq-ts'))], 'dpkg')
     expect(output).toContain('netq-ts: redis-server.service is in use and was left alone')
     expect((await machine.system('redis-cli', 'get', 'somebody')).out).toBe('uses it\n')
   })
