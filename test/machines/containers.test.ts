@@ -25,10 +25,38 @@ function defineTests(): void {
 
   beforeAll(async () => {
     lab = new ContainerLab(3)
-    await lab.start()
+    await lab.start({ targets: ['server'] })
   }, 900_000)
   afterAll(() => lab?.remove())
   printContainerLogsOnFailure(() => lab)
+
+  it('start one cts-auth if netq-service comes before the entry point, also after a restart', async () => {
+    const { engine } = lab.hosts[2]!
+    single = new Container(engine, 'single')
+    const script = 'until rm /go 2>/dev/null; do sleep 0.1; done; exec netq-entrypoint'
+    const options = ['--name=single', '--network=none', '--no-healthcheck', '--entrypoint=sh']
+    await expectSuccess(engine.docker('create', ...options, 'netq-server', '-c', script))
+    for (const start of [['start'], ['restart', '--time=0']]) {
+      await expectSuccess(engine.docker(...start, single.name))
+      await single.run('(sleep 2; touch /go) & netq-service start cts-auth && wait')
+      await single.waitForOutput('netq-health', /^healthy/)
+      expect(await single.run("pgrep --count --full '/cts-auth[.]js'")).toBe('1\n')
+      await single.run('netq config ts show server')
+    }
+  })
+
+  it('are unhealthy without the socket of cts-auth', async () => {
+    await single.run('rm /run/cts/cts-auth.sock')
+    await single.waitForOutput('netq-health', /^cts-auth does not answer on its socket/)
+    await single.run('netq-service restart cts-auth')
+    await single.waitForOutput('netq-health', /^healthy/)
+  })
+
+  it('report a stopped Redis', async () => {
+    // A later test finds it restarted, which saves waiting for a minute here.
+    await single.run(`netq-service stop netq-influxdb && kill -STOP ${await findRedisPid(single)}`)
+    await single.waitForOutput('netq-health', /redis does not answer on its socket/)
+  })
 
   it('form the cluster of NETQ_SERVERS, and become healthy', async () => {
     await lab.composeAll('up', '--detach')
@@ -69,38 +97,7 @@ function defineTests(): void {
     expect(Number(/^([\d.]+)MiB/.exec(usage)?.[1]), usage).toBeLessThan(allowedMiB)
   })
 
-  it('start one cts-auth if netq-service comes before the entry point, also after a restart', async () => {
-    // This test and the next two leave the cluster alone.
-    await lab.load.quiet()
-    const { engine } = lab.hosts[2]!
-    single = new Container(engine, 'single')
-    const script = 'until rm /go 2>/dev/null; do sleep 0.1; done; exec netq-entrypoint'
-    const options = ['--name=single', '--network=none', '--entrypoint=sh']
-    await expectSuccess(engine.docker('create', ...options, 'netq-server', '-c', script))
-    for (const start of [['start'], ['restart', '--time=0']]) {
-      await expectSuccess(engine.docker(...start, single.name))
-      await single.run('(sleep 2; touch /go) & netq-service start cts-auth && wait')
-      await single.waitForOutput('netq-health', /^healthy/)
-      expect(await single.run("pgrep --count --full '/cts-auth[.]js'")).toBe('1\n')
-      await single.run('netq config ts show server')
-    }
-  })
-
-  it('are unhealthy without the socket of cts-auth', async () => {
-    await single.run('rm /run/cts/cts-auth.sock')
-    await single.waitForOutput('netq-health', /^cts-auth does not answer on its socket/)
-    await single.run('netq-service restart cts-auth')
-    await single.waitForOutput('netq-health', /^healthy/)
-  })
-
-  it('report a stopped Redis', async () => {
-    // The last test finds it restarted, which saves waiting for a minute here.
-    await single.run(`netq-service stop netq-influxdb && kill -STOP ${await findRedisPid(single)}`)
-    await single.waitForOutput('netq-health', /redis does not answer on its socket/)
-  })
-
   it("restart the master's Redis with netq-service, after a switchover", async () => {
-    await lab.load.resume()
     await lab.load.waitForWrites()
     const master = await lab.waitForCluster()
     const pid = await findRedisPid(master)
@@ -119,6 +116,16 @@ function defineTests(): void {
     await lab.load.waitForWrites()
     await expectSuccess(master.engine.docker('start', master.name))
     await lab.waitForCluster()
+  })
+
+  it('have restarted the stopped Redis', async () => {
+    await single.waitForOutput(
+      'cat /var/log/netq-container.log',
+      /redis has not answered .* restarting it/,
+      120_000,
+    )
+    await single.waitForOutput('netq-health', /^healthy/)
+    await expectSuccess(single.engine.docker('kill', single.name))
   })
 
   it('hand over when the master is stopped', async () => {
@@ -163,13 +170,4 @@ function defineTests(): void {
   })
 
   it('have lost and duplicated no change', () => lab.expectNothingLost())
-
-  it('have restarted the stopped Redis', async () => {
-    await single.waitForOutput(
-      'cat /var/log/netq-container.log',
-      /redis has not answered .* restarting it/,
-      120_000,
-    )
-    await single.waitForOutput('netq-health', /^healthy/)
-  })
 }

@@ -107,7 +107,7 @@ else defineTests()
 function defineTests() {
   beforeAll(async () => {
     lab = new ContainerLab(1)
-    await lab.start('debian-12-setup')
+    await lab.start({ system: 'debian-12-setup' })
     const [server] = lab.hosts
     agent = new Container(server.engine, 'agent')
     server.variables.NETQ_SERVERS = ''

@@ -10,7 +10,7 @@ import { ContainerEngine } from '../../lab/containers/engine.ts'
 import { ensureImageBase } from '../../lab/containers/image-base.ts'
 import type { SystemName } from '../../lab/machines/base-image.ts'
 import { runCleanups } from '../../lab/util/cleanup.ts'
-import { buildImages } from '../../scripts/image-build.ts'
+import { buildImages, type ImageBuild } from '../../scripts/image-build.ts'
 import { Load } from './load.ts'
 import { packageFile } from './machines.ts'
 import { until } from './until.ts'
@@ -103,6 +103,8 @@ export class ContainerHost extends Container {
   }
 }
 
+type ImageSelection = Pick<ImageBuild, 'targets'> & { readonly system?: SystemName }
+
 /** Up to three hosts with an engine each and the two images, and a client host on the same network. */
 export class ContainerLab {
   readonly directory = mkdtempSync(join(tmpdir(), 'c-'))
@@ -131,7 +133,7 @@ export class ContainerLab {
   }
 
   /** Starts the engines. The first builds the images, and the others share its layers. */
-  async start(system?: SystemName): Promise<void> {
+  async start({ system, ...selection }: ImageSelection = {}): Promise<void> {
     this.network.create()
     const [first, ...others] = this.hosts.map(({ engine }) => engine)
     await first!.start()
@@ -142,6 +144,7 @@ export class ContainerLab {
           'netq-agent': packageFile('netq-agent', built),
           'netq-ts': packageFile('netq-ts', built),
         },
+        ...selection,
         tags: [tag],
         baseImage: 'localhost/lab-base',
         extraPackages: [],
