@@ -1,10 +1,10 @@
-import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { openAdminConnection } from '../../lab/cluster/admin-connection.ts'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
 import { expectSuccess } from '../../lab/cluster/form.ts'
 import {
@@ -17,15 +17,16 @@ import {
 import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { runCleanups } from '../../lab/util/cleanup.ts'
-import { readAdminPassword } from '../../src/base/config/secrets.ts'
 import type { ServiceName } from '../../src/base/platform/daemon/supervisor.ts'
-import { ADMIN_USER, SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { freshAddresses } from './addresses.ts'
 import { discardCluster } from './cluster.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { until } from './until.ts'
 
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
+/** A test may have frozen the process. */
+const ADMIN_TIMEOUTS = { connectMs: 5000, commandMs: 5000 }
 
 /**
  * A three-server cluster for failure tests, with load generators, fault injection and direct access to Redis
@@ -110,16 +111,18 @@ export class FailoverRig {
   async waitUntilHealthy(): Promise<string> {
     let master = ''
     await until('all three servers show one master and are ok', async () => {
-      const [first, ...others] = await Promise.all(
-        this.cluster.servers.map(({ name }) => this.showServers(name)),
-      )
-      const rows = first!.map((line) => line.split(' '))
+      const [name = '', ...otherNames] = this.cluster.servers.map((server) => server.name)
+      const first = await this.showServers(name)
+      const rows = first.map((line) => line.split(' '))
       const [one, ...more] = rows.filter(([, role]) => role === 'master')
       master = one?.[0] ?? ''
       const right =
         more.length === 0 && rows.every(([, , of, ...status]) => of === master && `${status}` === 'ok')
-      if (!right || others.some((lines) => lines.join() !== first!.join()))
-        throw new Error([first, ...others].map((lines) => lines!.join('; ')).join(' | '))
+      if (!right) throw new Error(first.join('; '))
+      // Each query makes all servers probe themselves, so the others are queried only now.
+      const others = await Promise.all(otherNames.map((other) => this.showServers(other)))
+      if (others.some((lines) => lines.join() !== first.join()))
+        throw new Error([first, ...others].map((lines) => lines.join('; ')).join(' | '))
       return true
     })
     return master
@@ -143,13 +146,15 @@ export class FailoverRig {
   /**
    * Starts or resumes writers and waits for acknowledgments. Agents are created once per cluster, so that all
    * their writes are verified together.
+   * @param servers for separate writers, which know only these servers
    */
   async load(
     made: Pick<LoadOptions, 'kind' | 'count' | 'replicas'>,
-    servers = this.cluster.addresses,
+    servers?: readonly string[],
   ): Promise<Load> {
-    const load = (made.kind === 'agent' && this.agents) || this.newLoad(made, servers)
-    if (made.kind === 'agent') this.agents = load
+    const isShared = made.kind === 'agent' && servers === undefined
+    const load = (isShared && this.agents) || this.newLoad(made, servers ?? this.cluster.addresses)
+    if (isShared) this.agents = load
     const before = await load.acknowledged()
     await load.resume()
     await until('changes are acknowledged', async () => {
@@ -166,7 +171,9 @@ export class FailoverRig {
     )
     this.writers += made.count
     this.loads.push(load)
-    load.start()
+    // Naive writers never pause, and would hold up the test.
+    if (this.network || made.kind === 'plain') load.start()
+    else load.startInProcess()
     return load
   }
 
@@ -183,14 +190,14 @@ export class FailoverRig {
     }
   }
 
-  /** Runs a command on a server's Redis with redis-cli, as administrator. */
-  redis(address: string, ...args: string[]): Promise<string> {
-    return this.runRedisCli(address, 'redisSocket', args)
+  /** Runs a command on a server's Redis, as administrator. */
+  redis(address: string, ...args: [string, ...string[]]): Promise<string> {
+    return this.call(address, 'redis', args)
   }
 
-  /** Runs a command on a server's Sentinel with redis-cli, as administrator. */
-  sentinel(address: string, ...args: string[]): Promise<string> {
-    return this.runRedisCli(address, 'sentinelSocket', args)
+  /** Runs a command on a server's Sentinel, as administrator. */
+  sentinel(address: string, ...args: [string, ...string[]]): Promise<string> {
+    return this.call(address, 'sentinel', args)
   }
 
   /** Waits until one of the candidates reports the master role. @returns its address */
@@ -251,19 +258,21 @@ export class FailoverRig {
     )
   }
 
-  private runRedisCli(
+  /** Resolves to the reply as redis-cli prints it, with one value per line. */
+  private async call(
     address: string,
-    socket: 'redisSocket' | 'sentinelSocket',
-    args: readonly string[],
+    service: 'redis' | 'sentinel',
+    args: [string, ...string[]],
   ): Promise<string> {
-    const { paths } = this.getServer(address)
-    const argv = ['-e', '-s', paths[socket], '--user', ADMIN_USER, ...args]
-    const env = { ...process.env, REDISCLI_AUTH: readAdminPassword(paths) }
-    return new Promise((resolve, reject) => {
-      execFile('redis-cli', argv, { env, timeout: 5000 }, (error, out, err) => {
-        if (error) reject(new Error(`${paths[socket]} ${err.trim() || out.trim() || error.message}`))
-        else resolve(out.trim())
-      })
-    })
+    const redis = await openAdminConnection(this.getServer(address), service, ADMIN_TIMEOUTS)
+    try {
+      return listValues(await redis.call(...args))
+        .join('\n')
+        .trim()
+    } finally {
+      redis.disconnect()
+    }
   }
 }
+
+const listValues = (reply: unknown): unknown[] => (Array.isArray(reply) ? reply.flatMap(listValues) : [reply])

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { endChild } from '../../lab/util/child.ts'
 import type { VerificationResult } from '../../lab/verify/recorder.ts'
+import { type LoadGenerator, startLoadGenerator } from './load-generator.ts'
 import { until } from './until.ts'
 
 /** `agent` runs real agents over synthetic nodes; `plain` runs naive writers. */
@@ -41,12 +42,13 @@ interface RpcResponse {
   readonly error?: string
 }
 
-/** Controls a load-child.ts process. */
+/** Controls a load generator, in a load-child.ts process or in this one. */
 export class Load {
   private readonly options: LoadOptions
   private readonly inside: readonly string[]
   private readonly pending = new Map<number, (response: RpcResponse) => void>()
   private child: ChildProcess | undefined
+  private generator: LoadGenerator | undefined
   private next = 0
 
   /** @param inside command prefix, for example to enter a network namespace */
@@ -64,6 +66,11 @@ export class Load {
       this.pending.get(response.id)?.(response)
       this.pending.delete(response.id)
     })
+  }
+
+  /** Saves the start of a process. The load then stalls whenever the test blocks. */
+  startInProcess(): void {
+    this.generator = startLoadGenerator(this.options)
   }
 
   acknowledged(): Promise<number> {
@@ -106,6 +113,7 @@ export class Load {
 
   async stop(): Promise<void> {
     const { child } = this
+    await this.generator?.stop()
     if (child) await endChild(child, () => child.disconnect(), 3000)
   }
 
@@ -113,10 +121,12 @@ export class Load {
     call: K,
     ...args: Parameters<LoadCalls[K]>
   ): Promise<Awaited<ReturnType<LoadCalls[K]>>> {
+    type Result = Awaited<ReturnType<LoadCalls[K]>>
+    if (this.generator) return Promise.resolve(Reflect.apply(this.generator[call], undefined, args) as Result)
     const id = this.next++
     return new Promise((resolve, reject) => {
       this.pending.set(id, ({ value, error }) => {
-        if (error === undefined) resolve(value as Awaited<ReturnType<LoadCalls[K]>>)
+        if (error === undefined) resolve(value as Result)
         else reject(new Error(error))
       })
       this.child!.send({ id, call, args })
