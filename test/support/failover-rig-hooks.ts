@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, onTestFinished } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { findNetworkBlocker, type LabNetwork } from '../../lab/cluster/netns.ts'
 import { skip } from '../setup/skip.ts'
 import { FailoverRig } from './failover-rig.ts'
@@ -8,24 +8,17 @@ import { useSharedFixture } from './shared-fixture.ts'
 export let rig: FailoverRig
 export let network: LabNetwork
 
-/** Gives each test its own loopback cluster, not yet started. */
-export function useRigPerTest(): void {
-  beforeEach(() => {
-    rig = FailoverRig.onLoopback()
-  })
-  afterEach(() => rig.stop())
-}
-
 /**
  * Shares one cluster among the tests of a file, because forming it takes longer than most tests
  * (test/README.md). Each test inherits the state that the previous one left, so destructive
  * tests go last.
+ * @param forms false leaves the servers for the tests to start
  */
-export function useSharedRig(): void {
+export function useSharedRig({ forms = true } = {}): void {
   useSharedFixture({
     start: async () => {
       rig = FailoverRig.onLoopback()
-      await rig.form()
+      if (forms) await rig.form()
     },
     stop: () => rig.stop(),
   })

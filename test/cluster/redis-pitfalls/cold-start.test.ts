@@ -1,27 +1,8 @@
 import { expect, test } from 'vitest'
-import { rig, useRigPerTest } from '../../support/failover-rig-hooks.ts'
+import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
-useRigPerTest()
-
-test('after a full stop without the old master, the server with newer data is elected', async () => {
-  await rig.form()
-  const [a, b, c] = rig.addresses
-  const load = await rig.load({ kind: 'agent', count: 3 })
-  await rig.pause(b, 'redis')
-  const behind = await load.acknowledged()
-  // More than 3 s of changes, because a slow fsync delays Redis's AOF writes by 2 s.
-  await until('only ts03 has what is acknowledged', async () => {
-    return (await load.acknowledged()) > behind + 400
-  })
-  await Promise.all(rig.cluster.servers.map((server) => server.kill()))
-  await rig.getServer(b).start()
-  await rig.getServer(c).start()
-  expect(await rig.waitForPromotion(b, c)).toBe(c)
-  await rig.getServer(a).start()
-  expect(await rig.waitUntilHealthy()).toBe(c)
-  await rig.expectNothingLost(load)
-})
+useSharedRig({ forms: false })
 
 test('a list that starts with an empty server is rejected while another server holds the data', async () => {
   await rig.cluster.start()
@@ -40,5 +21,24 @@ test('a list that starts with an empty server is rejected while another server h
   await until('nothing is lost', async () => (await load.check(rig.getServer(a))).lost === 0)
   for (const { name } of rig.cluster.servers) await rig.add(name)
   expect(await rig.waitUntilHealthy()).toBe(a)
+  await rig.expectNothingLost(load)
+})
+
+test('after a full stop without the old master, the server with newer data is elected', async () => {
+  await rig.form()
+  const [a, b, c] = rig.addresses
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  await rig.pause(b, 'redis')
+  const behind = await load.acknowledged()
+  // More than 3 s of changes, because a slow fsync delays Redis's AOF writes by 2 s.
+  await until('only ts03 has what is acknowledged', async () => {
+    return (await load.acknowledged()) > behind + 400
+  })
+  await Promise.all(rig.cluster.servers.map((server) => server.kill()))
+  await rig.getServer(b).start()
+  await rig.getServer(c).start()
+  expect(await rig.waitForPromotion(b, c)).toBe(c)
+  await rig.getServer(a).start()
+  expect(await rig.waitUntilHealthy()).toBe(c)
   await rig.expectNothingLost(load)
 })

@@ -87,6 +87,8 @@ test('unprotected: writers that do not wait for a replica lose what a partitione
 test('unprotected: a replica priority promotes the replica that lacks acknowledged writes', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'plain', count: 3, replicas: 1 })
+  // The writers need the control loops to log in for the first time.
+  await load.quiet()
   // The control loops would reset the priorities.
   for (const { services } of rig.cluster.servers) await services.stop('cts-auth')
   await rig.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
@@ -96,6 +98,8 @@ test('unprotected: a replica priority promotes the replica that lacks acknowledg
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
+  await load.resume()
+  await load.waitForWrites()
   network.partition(a, b)
   const behind = await load.acknowledged()
   await until('ts02 lacks changes', async () => (await load.acknowledged()) > behind + 100)
