@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
@@ -11,27 +11,48 @@ import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn } from '../../../support/backups.ts'
 import { atBreakpoint, enableBreakpoints } from '../../../support/breakpoint.ts'
 import { TestCluster } from '../../../support/cluster.ts'
+import { useSharedFixture } from '../../../support/shared-fixture.ts'
 import { sample } from '../../../support/thorough.ts'
 import { prepareKill, whenReplyMatches } from '../../../support/triggers.ts'
 import { until } from '../../../support/until.ts'
 
 let cluster: TestCluster
+let master: LabServer
+let replica: LabServer
+let third: LabServer
+/** The current test's agents. The store also has those of the earlier tests. */
 let agents: RecordingAgents
+let agentCount: number
+let largeBackup: string | undefined
+
 enableBreakpoints()
+useSharedFixture({
+  start: async () => {
+    cluster = new TestCluster()
+    agentCount = 0
+    largeBackup = undefined
+    await cluster.form()
+  },
+  stop: () => cluster.end(),
+})
 beforeEach(async () => {
-  cluster = new TestCluster()
   agents = new RecordingAgents()
-  await cluster.form()
-  agents.start(cluster.folder, cluster.addresses)
+  agents.start(cluster.folder, cluster.addresses, 3, `load${agentCount}-`)
+  agentCount += 3
   await waitForMoreChanges(60)
+  await findRoles()
+  for (const { paths } of cluster.servers) for (const { path } of listPreRestoreCopies(paths)) rmSync(path)
 })
-afterEach(async () => {
-  await agents.stop()
-  await cluster.end()
-})
+afterEach(() => agents.stop())
 
 const three = ['ts01', 'ts02', 'ts03'] as const
-const at = (address: string) => cluster.servers.find((server) => server.address === address)!
+
+/** Waits until the servers agree, and notes their roles. */
+async function findRoles(): Promise<void> {
+  const agreed = await cluster.waitForAgreement(three)
+  master = cluster.servers.find(({ address }) => address === agreed.master)!
+  ;[replica, third] = cluster.servers.filter((server) => server !== master) as [LabServer, LabServer]
+}
 
 /** Waits until this many more changes are acknowledged. */
 function waitForMoreChanges(changes: number): Promise<void> {
@@ -46,7 +67,9 @@ async function backupOn(server: LabServer): Promise<string> {
   })
   const { err, status } = await runOn(server, 'cts-backup')
   expect(err).toMatch(
-    /INFO: created appendonly\.aof_(master|replica)_.*, 3 agents, .*; verified by loading it and comparing it with the store\n$/,
+    new RegExp(
+      `INFO: created appendonly\\.aof_(master|replica)_.*, ${agentCount} agents, .*; verified by loading it and comparing it with the store\n$`,
+    ),
   )
   expect(status).toBe(0)
   const [created] = listBackups(server.paths)
@@ -62,80 +85,85 @@ async function restoredOn(name: string): Promise<string | undefined> {
 
 const restore = (on: string, ...argv: string[]) => cluster.netq(on, 'config', 'ts', 'restore', ...argv)
 
+describe('a restore whose safety copy fails verification', () => {
+  test('is rejected, and the current data is kept', async () => {
+    const name = await backupOn(replica)
+    // Redis has the right data in memory but a corrupt file on disk.
+    const directory = join(third.paths.redisData, 'appendonlydir')
+    const base = join(
+      directory,
+      readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
+    )
+    // Redis cannot write a new manifest, so no rewrite repairs the file.
+    const obstacle = join(directory, 'temp-appendonly.aof.manifest')
+    mkdirSync(obstacle)
+    const intact = readFileSync(base)
+    writeFileSync(base, Buffer.from(intact).fill('?', 40))
+    const appliedBefore = await agents.readAppliedSeqs(replica)
+    const { out, status } = await restore(replica.name, name, 'yes')
+    expect(out).toMatch(
+      new RegExp(
+        `${third.address} could not archive its current data: .* cannot be loaded.*Nothing was changed`,
+      ),
+    )
+    expect(status).toBe(1)
+    expect(await restoredOn(master.name)).toBeUndefined()
+    expect(listPreRestoreCopies(third.paths)).toEqual([])
+    await waitForMoreChanges(30)
+    agents.pause()
+    await agents.waitForAcks()
+    expect(await agents.findViolations(master, appliedBefore)).toEqual([])
+    writeFileSync(base, intact)
+    rmSync(obstacle, { recursive: true })
+  })
+})
+
 describe('a restore under load', () => {
   test('restores the backup, after which agents resend their spools without duplicates', async () => {
-    const [ts01, ts02, ts03] = cluster.servers as [LabServer, LabServer, LabServer]
-    const whole = await agents.readAppliedSeqs(ts02)
-    const name = await backupOn(ts02)
-    const unconfirmed = await restore('ts02', name)
+    const whole = await agents.readAppliedSeqs(replica)
+    const name = await backupOn(replica)
+    const unconfirmed = await restore(replica.name, name)
     expect(unconfirmed.out).toMatch(
-      /The backup is valid: it was taken \d+s ago and contains 3 agents and \d+ batches\.\n/,
+      new RegExp(
+        `The backup is valid: it was taken \\d+s ago and contains ${agentCount} agents and \\d+ batches\\.\n`,
+      ),
     )
     expect(unconfirmed.err).toBe(
       'Nothing was changed. To confirm, run the command again with `yes` at the end.\n',
     )
-    expect(await restoredOn('ts01')).toBeUndefined()
-    const { out, status } = await restore('ts02', name, 'yes')
+    expect(await restoredOn(master.name)).toBeUndefined()
+    const { out, status } = await restore(replica.name, name, 'yes')
     expect(out).toMatch(new RegExp(`Restored ${name} on ${cluster.addresses.join(', ')}\\.\n$`))
     expect(status).toBe(0)
     await waitForMoreChanges(100)
     agents.pause()
     await agents.waitForAcks()
-    for (const server of [ts01, ts02, ts03]) {
+    for (const server of [master, replica, third]) {
       await until(
         'all batches are applied',
         async () => (await agents.findViolations(server, whole)).length === 0,
       )
       expect(await restoredOn(server.name)).toBe(name)
       expect(listPreRestoreCopies(server.paths).map(({ role }) => role)).toEqual([
-        server === ts01 ? 'master' : 'replica',
+        server === master ? 'master' : 'replica',
       ])
     }
     // The safety copy is a regular backup, so it can undo the restore.
-    const [before] = listPreRestoreCopies(ts02.paths)
-    expect(await restore('ts02', before!.path, 'yes')).toMatchObject({ status: 0 })
+    const [before] = listPreRestoreCopies(replica.paths)
+    expect(await restore(replica.name, before!.path, 'yes')).toMatchObject({ status: 0 })
     // Agents resend the acknowledged batches that the restore removed, or report them as lost.
     await until('all batches are applied again', async () => {
-      expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
+      expect(await agents.findViolations(master, await agents.readAppliedSeqs(master))).toEqual([])
       return true
     })
-    expect(await restoredOn('ts03')).toBe(basename(before!.path))
+    expect(await restoredOn(third.name)).toBe(basename(before!.path))
 
-    replaceFile(ts03.paths.netqConfig, 'netq-backup: {on: master}\n')
-    expect(await runOn(ts03, 'cts-backup')).toMatchObject({
+    replaceFile(third.paths.netqConfig, 'netq-backup: {on: master}\n')
+    expect(await runOn(third, 'cts-backup')).toMatchObject({
       status: 1,
       err: expect.stringContaining('backup skipped: this server is a replica'),
     })
-  })
-})
-
-describe('a restore whose safety copy fails verification', () => {
-  test('is rejected, and the current data is kept', async () => {
-    const [, ts02, ts03] = cluster.servers
-    const name = await backupOn(ts02)
-    // Redis has the right data in memory but a corrupt file on disk.
-    const directory = join(ts03.paths.redisData, 'appendonlydir')
-    const base = join(
-      directory,
-      readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
-    )
-    // Redis cannot write a new manifest, so no rewrite repairs the file.
-    mkdirSync(join(directory, 'temp-appendonly.aof.manifest'))
-    writeFileSync(base, readFileSync(base).fill('?', 40))
-    const appliedBefore = await agents.readAppliedSeqs(ts02)
-    const { out, status } = await restore('ts02', name, 'yes')
-    expect(out).toMatch(
-      new RegExp(
-        `${ts03.address} could not archive its current data: .* cannot be loaded.*Nothing was changed`,
-      ),
-    )
-    expect(status).toBe(1)
-    expect(await restoredOn('ts01')).toBeUndefined()
-    expect(listPreRestoreCopies(ts03.paths)).toEqual([])
-    await waitForMoreChanges(30)
-    agents.pause()
-    await agents.waitForAcks()
-    expect(await agents.findViolations(cluster.getServer('ts01'), appliedBefore)).toEqual([])
+    replaceFile(third.paths.netqConfig, '')
   })
 })
 
@@ -158,27 +186,26 @@ describe('an interrupted restore', () => {
   test('ends in the new state, or in the old one with a message, and the agents continue', {
     timeout: 600_000,
   }, async () => {
-    let { master } = await cluster.waitForAgreement(three)
     const selected = sample('interrupted restores', steps, 3, (step) => step.join(' '))
     for (const [who, service, on, pattern] of selected) {
-      const [typed, other] = cluster.servers.filter(({ address }) => address !== master)
-      const by = { m: at(master), t: typed!, r: other! }
-      const before = await restoredOn(typed!.name)
-      const name = await backupOn(typed!)
+      const typed = replica
+      const by = { m: master, t: typed, r: third }
+      const before = await restoredOn(typed.name)
+      const name = await backupOn(typed)
       const killed = atBreakpoint(by[on], pattern, await prepareKill(by[who], service))
-      const result = restore(typed!.name, name, 'yes')
+      const result = restore(typed.name, name, 'yes')
       await killed
       if (service === 'cts-auth') await startAgain(by[who])
       const { out } = await result
-      ;({ master } = await cluster.waitForAgreement(three))
+      await findRoles()
       await waitForMoreChanges(30)
-      const after = await restoredOn(typed!.name)
+      const after = await restoredOn(typed.name)
       if (after !== name) {
         expect(after, `${who} ${pattern}`).toBe(before)
         expect(out).toMatch(/Nothing was changed\. Run the command again\.\n$/)
       }
       for (const serverName of three) expect(await restoredOn(serverName)).toBe(after)
-      await expectNothingStaged(at(master))
+      await expectNothingStaged()
     }
     agents.pause()
     await agents.waitForAcks()
@@ -190,15 +217,13 @@ describe('an interrupted restore', () => {
   })
 
   test('keeps the old state and drops the staged data if cts-auth dies during staging', async () => {
-    const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
-    const { prefix } = readSecrets(ts01.paths)!
-    // Make staging slow enough for the kill to land during it on a busy machine.
-    await fill(ts01, buildStoreKeys(prefix).log, 40_000)
-    const name = await backupOn(ts02)
-    const kill = await prepareKill(ts02, 'cts-auth')
+    const { prefix } = readSecrets(master.paths)!
+    const path = await ensureLargeBackup()
+    const before = await restoredOn(replica.name)
+    const kill = await prepareKill(replica, 'cts-auth')
     let wasKilled = false
     const stopWatching = await whenReplyMatches(
-      ts01,
+      master,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
       () => {
@@ -206,42 +231,55 @@ describe('an interrupted restore', () => {
         wasKilled = true
       },
     )
-    const { out, err, status } = await restore('ts02', name, 'yes')
+    const { out, err, status } = await restore(replica.name, path, 'yes')
     stopWatching()
     expect([wasKilled, status]).toEqual([true, 2])
     expect(out).not.toMatch(/Restored /)
     expect(err).toMatch(/was interrupted|may or may not have been applied/)
-    await startAgain(ts02)
-    await expectNothingStaged(ts01)
+    await startAgain(replica)
+    await expectNothingStaged()
     await cluster.waitForAgreement(three)
-    expect(await restoredOn('ts02')).toBeUndefined()
+    expect(await restoredOn(replica.name)).toBe(before)
     agents.pause()
     // Agents resend the acknowledged batches that the restore removed, or report them as lost.
     await until('all batches are applied again', async () => {
-      expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
+      expect(await agents.findViolations(master, await agents.readAppliedSeqs(master))).toEqual([])
       return true
     })
   })
 
   test('does not happen later if the operator aborts during staging', async () => {
-    const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
-    const { prefix } = readSecrets(ts01.paths)!
-    await fill(ts01, buildStoreKeys(prefix).log, 40_000)
-    const name = await backupOn(ts02)
-    const typed = cluster.spawnNetq('ts02', 'config', 'ts', 'restore', name, 'yes')
+    const { prefix } = readSecrets(master.paths)!
+    const path = await ensureLargeBackup()
+    const before = await restoredOn(replica.name)
+    const typed = cluster.spawnNetq(replica.name, 'config', 'ts', 'restore', path, 'yes')
+    let wasAborted = false
     const stopWatching = await whenReplyMatches(
-      ts01,
+      master,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
-      () => typed.end(),
+      () => {
+        typed.end()
+        wasAborted = true
+      },
     )
     const { out } = await typed.done
     stopWatching()
+    expect(wasAborted).toBe(true)
     expect(out).not.toMatch(/transferred \d+ keys? to|Restored /)
-    await expectNothingStaged(ts01)
-    expect(await restoredOn('ts01')).toBeUndefined()
+    await expectNothingStaged()
+    expect(await restoredOn(master.name)).toBe(before)
   })
 })
+
+/** Returns the path of a backup whose staging takes long enough to be interrupted on a busy machine. */
+async function ensureLargeBackup(): Promise<string> {
+  if (largeBackup === undefined) {
+    await fill(master, buildStoreKeys(readSecrets(master.paths)!.prefix).log, 40_000)
+    largeBackup = join(replica.paths.backup, await backupOn(replica))
+  }
+  return largeBackup
+}
 
 /** Adds entries of a fake host to the master's log. */
 async function fill(server: LabServer, log: string, entries: number): Promise<void> {
@@ -264,7 +302,7 @@ async function startAgain(server: LabServer): Promise<void> {
   await server.services.start('cts-auth')
 }
 
-async function expectNothingStaged(master: LabServer): Promise<void> {
+async function expectNothingStaged(): Promise<void> {
   const { prefix } = readSecrets(master.paths)!
   await until('nothing is staged any more', async () => {
     const staged = await callAsAdmin(master, 'redis', 'KEYS', `${buildStoreKeys(prefix).staged}*`)
