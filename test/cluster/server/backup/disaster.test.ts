@@ -12,7 +12,6 @@ async function startCluster() {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.end())
   await cluster.form()
-  await cluster.startHistory()
   return cluster
 }
 
@@ -33,6 +32,9 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   const offsite = mkdtempSync(join(tmpdir(), 'off-'))
   onTestFinished(() => rmSync(offsite, { recursive: true }))
   const lost = await startCluster()
+  // Only the history of the server that makes the backups outlives this cluster.
+  await lost.getServer('ts02').services.start('netq-history')
+  await expect.poll(() => lost.netq('ts02', 'show', 'storage')).toMatchObject({ status: 0 })
   const expected = new Map()
   // The first backup of the history is full, the second one incremental.
   for (let run = 0; run < 2; run++) {
@@ -62,6 +64,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   await lost.end()
 
   const cluster = await startCluster()
+  await cluster.startHistory()
   const { out, status } = await cluster.netq(
     'ts03',
     'config',

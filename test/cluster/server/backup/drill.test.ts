@@ -18,6 +18,8 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   let packets = 0
   fakeDevice.on('message', () => packets++)
   await once(fakeDevice, 'listening')
+  const { addresses } = cluster
+  cluster.servers.splice(2)
   const production = cluster.getServer('ts01')
   const spare = cluster.getServer('ts02')
   spare.extras = ['netq-notifier', 'netq-poller']
@@ -68,7 +70,7 @@ test('a drill contacts nothing, also after a restart, and a real restore afterwa
   )
   for (const line of ['config ts show server', 'show devices', 'config ts show probes'])
     expect(await run('ts02', line)).toContain('holds a restore drill')
-  const addServers = `config ts add server ${cluster.addresses.join(' ')}`
+  const addServers = `config ts add server ${addresses.join(' ')}`
   for (const line of ['test channel pager', addDevice, addServers, `${restore} yes`])
     expect(await run('ts02', line, 1)).toContain('netq config ts del drill')
   expect(await run('ts02', 'check cluster', 1)).toContain('holds a restore drill')

@@ -32,6 +32,7 @@ async function listLostSecrets(): Promise<string[]> {
 
 beforeAll(async () => {
   cluster = new TestCluster()
+  cluster.servers.splice(2)
   pager = await startHttpReceiver()
   cluster.getServer('ts02').extras = ['netq-notifier', 'netq-poller']
   await cluster.start()
