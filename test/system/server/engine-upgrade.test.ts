@@ -1,8 +1,8 @@
 /** Follows docs/operations/os-upgrade.md from the system's Redis 7.0 to conda-forge's Redis 8. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { LabCluster } from '../../../lab/cluster/cluster.ts'
 import { ensureEngine } from '../../../scripts/engines.mjs'
 import { AOF_DIRECTORY } from '../../../src/store/aof/format.ts'
@@ -19,10 +19,14 @@ const REDIS_7 = '/usr/bin'
 
 let redis8: string
 let rig: FailoverRig
+let hasPassed = false
 beforeAll(async () => {
   redis8 = await ensureEngine(ROOT, 'redis8')
 }, INSTALL_TIMEOUT_MS)
-afterEach(() => rig?.stop())
+afterEach(({ task }) => {
+  hasPassed = task.result?.state !== 'fail'
+})
+afterAll(() => rig?.stop())
 
 /** A link at the front of the server's PATH, which stands for its installed packages. */
 const toEngineLink = (folder: string, ip: string) => join(folder, `engine-${ip}`)
@@ -33,8 +37,7 @@ function install(ip: string, programs: string): void {
   symlinkSync(programs, link)
 }
 
-/** Forms a cluster whose first server is the master. @returns the addresses */
-async function form(...engines: string[]) {
+async function form(engines: readonly string[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 't-'))
   const environment = (ip: string) => ({ PATH: `${toEngineLink(folder, ip)}:${process.env.PATH}` })
   const cluster = new LabCluster(
@@ -47,6 +50,18 @@ async function form(...engines: string[]) {
   rig = new FailoverRig(folder, cluster)
   for (const [i, ip] of rig.addresses.entries()) install(ip, engines[i]!)
   await rig.form()
+}
+
+/** Returns the addresses of a cluster whose first server is the master. It is reused if its engines fit. */
+async function ensureCluster(...engines: string[]) {
+  const hasEngine = (ip: string, i: number) =>
+    readlinkSync(toEngineLink(rig.cluster.folder, ip)) === engines[i]
+  const fits =
+    hasPassed && rig.addresses.every(hasEngine) && (await rig.waitForRoles())[0] === rig.addresses[0]
+  if (!fits) {
+    await rig?.stop()
+    await form(engines)
+  }
   expect(await rig.info(rig.addresses[0], 'server', 'redis_version')).toMatch(/^7\.0\./)
   return rig.addresses
 }
@@ -85,8 +100,31 @@ async function leaveBehind(replica: string, master: string, load: Load): Promise
 
 const readLog = (ip: string) => readFileSync(rig.getServer(ip).paths.logs['cts-auth'], 'utf8')
 
+// The first and the third test each leave the engines with which the next one starts.
+
+test("the newer engine's backup restores only there, and its server can go back to the older engine", async () => {
+  const [a, b] = await ensureCluster(REDIS_7, redis8, REDIS_7)
+  const { paths } = rig.getServer(b)
+  vi.stubEnv('PATH', `${redis8}:${process.env.PATH}`)
+  await until('the replica has made a backup', async () => {
+    expect(await runOn(rig.getServer(b), 'cts-backup')).toMatchObject({ status: 0 })
+    return true
+  })
+  vi.unstubAllEnvs()
+  const backup = join(paths.backup, readdirSync(paths.backup).find((name) => name.endsWith('.gz'))!)
+  const refused = await ts(a, 'restore', backup, 'yes')
+  expect(refused.status).not.toBe(0)
+  expect(refused.out + refused.err).toContain('created by a newer version of Redis')
+  expect((await ts(b, 'restore', backup, 'yes')).status).toBe(0)
+
+  await rebootWith(b, REDIS_7)
+  expect(await rig.waitUntilHealthy()).toBe(a)
+  expect(readLog(b)).toContain('the Redis data on disk needs a newer Redis or Valkey')
+  await expectCheck(b, 0)
+})
+
 test('upgrades one server at a time, with failovers to the newer engine in the middle, and loses nothing', async () => {
-  const [a, b, c] = await form(REDIS_7, REDIS_7, REDIS_7)
+  const [a, b, c] = await ensureCluster(REDIS_7, REDIS_7, REDIS_7)
   const load = await rig.load({ kind: 'agent', count: 3 })
   await expectCheck(a, 0)
 
@@ -143,8 +181,31 @@ test('upgrades one server at a time, with failovers to the newer engine in the m
   await rig.expectNothingLost(load)
 })
 
+test('replicas that a failed sync has emptied keep their copy if the master then loses its disk', async () => {
+  const [a, b, c] = await ensureCluster(REDIS_7, redis8, REDIS_7)
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  // Agents can send their recent changes again, but a setting exists only in the store.
+  expect((await rig.cluster.netq(rig.getServer(a).name, 'set', 'probes', 'on')).status).toBe(0)
+  await leaveBehind(c, a, load)
+  await load.quiet()
+  await until('everything is acknowledged', () => load.complete())
+  await rig.getServer(c).kill()
+  await Promise.all([a, b].map((ip) => rig.getServer(ip).kill()))
+  await Promise.all([b, c].map((ip) => rig.getServer(ip).start()))
+  await rig.waitForPromotion(b)
+  await rig.getServer(a).start()
+  for (const ip of [a, c]) await expect.poll(() => rig.info(ip, 'replication', 'slave_priority')).toBe('0')
+
+  await rig.getServer(b).kill()
+  rmSync(join(rig.getServer(b).paths.redisData, AOF_DIRECTORY), { recursive: true })
+  await rig.getServer(b).start()
+  expect((await rig.waitForRoles())[0]).toBe(a)
+  expect(await tsJson(b, 'show', 'probes')).toMatchObject({ probes: 'on' })
+  await rig.expectNothingLost(load)
+})
+
 test('replicas that cannot load the only current copy say so, and recover when they are upgraded', async () => {
-  const [a, b, c] = await form(REDIS_7, redis8, REDIS_7)
+  const [a, b, c] = await ensureCluster(REDIS_7, redis8, REDIS_7)
   const load = await rig.load({ kind: 'agent', count: 3 })
   await leaveBehind(c, a, load)
   await rig.getServer(c).kill()
@@ -173,48 +234,4 @@ test('replicas that cannot load the only current copy say so, and recover when t
   expect(await rig.waitUntilHealthy()).toBe(b)
   await expectCheck(b, 0)
   await rig.expectNothingLost(load)
-})
-
-test('replicas that a failed sync has emptied keep their copy if the master then loses its disk', async () => {
-  const [a, b, c] = await form(REDIS_7, redis8, REDIS_7)
-  const load = await rig.load({ kind: 'agent', count: 3 })
-  // Agents can send their recent changes again, but a setting exists only in the store.
-  expect((await rig.cluster.netq(rig.getServer(a).name, 'set', 'probes', 'on')).status).toBe(0)
-  await leaveBehind(c, a, load)
-  await load.quiet()
-  await until('everything is acknowledged', () => load.complete())
-  await rig.getServer(c).kill()
-  await Promise.all([a, b].map((ip) => rig.getServer(ip).kill()))
-  await Promise.all([b, c].map((ip) => rig.getServer(ip).start()))
-  await rig.waitForPromotion(b)
-  await rig.getServer(a).start()
-  for (const ip of [a, c]) await expect.poll(() => rig.info(ip, 'replication', 'slave_priority')).toBe('0')
-
-  await rig.getServer(b).kill()
-  rmSync(join(rig.getServer(b).paths.redisData, AOF_DIRECTORY), { recursive: true })
-  await rig.getServer(b).start()
-  expect((await rig.waitForRoles())[0]).toBe(a)
-  expect(await tsJson(b, 'show', 'probes')).toMatchObject({ probes: 'on' })
-  await rig.expectNothingLost(load)
-})
-
-test("the newer engine's backup restores only there, and its server can go back to the older engine", async () => {
-  const [a, b] = await form(REDIS_7, redis8, REDIS_7)
-  const { paths } = rig.getServer(b)
-  vi.stubEnv('PATH', `${redis8}:${process.env.PATH}`)
-  await until('the replica has made a backup', async () => {
-    expect(await runOn(rig.getServer(b), 'cts-backup')).toMatchObject({ status: 0 })
-    return true
-  })
-  vi.unstubAllEnvs()
-  const backup = join(paths.backup, readdirSync(paths.backup).find((name) => name.endsWith('.gz'))!)
-  const refused = await ts(a, 'restore', backup, 'yes')
-  expect(refused.status).not.toBe(0)
-  expect(refused.out + refused.err).toContain('created by a newer version of Redis')
-  expect((await ts(b, 'restore', backup, 'yes')).status).toBe(0)
-
-  await rebootWith(b, REDIS_7)
-  expect(await rig.waitUntilHealthy()).toBe(a)
-  expect(readLog(b)).toContain('the Redis data on disk needs a newer Redis or Valkey')
-  await expectCheck(b, 0)
 })
