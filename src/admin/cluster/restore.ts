@@ -43,7 +43,7 @@ import {
   createDeadlineCheck,
   findWritableServer,
   pollClusterFor,
-  pollForMaster,
+  pollThroughFailover,
 } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
@@ -157,7 +157,7 @@ export async function endDrill(deps: RestoreDeps, isConfirmed: boolean, emit: Em
 /** Returns the master's report. Throws ApiError if there is none, or a change or restore is in progress. */
 async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   await requireMigratedStore(deps)
-  const poll = await pollForMaster(deps)
+  const poll = await pollThroughFailover(deps)
   if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
   const master = findWritableServer(poll)
   if (master?.redis?.role !== 'master') throw new ApiError(apiErrors.create('no-master'))
